@@ -17,7 +17,7 @@ program(sim
     checkers/exemptions.c checkers/disk_account.c checkers/hung_disk.c checkers/elections.c checkers/store_recovery.c workloads/offline_partitions.c
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
-    checkers/lost_records.c checkers/excused_losses.c workloads/loss_operator.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
+    checkers/lost_records.c checkers/excused_losses.c checkers/new_history.c workloads/loss_operator.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
     workloads/operator_mistakes.c workloads/backup_purge.c checkers/restore_points.c checkers/stored_points.c
     faults/segment_backup.c faults/segment_checkpoints.c checkers/segment_checkpoint_bytes.c faults/object_damage.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c
@@ -39,7 +39,7 @@ target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=replica_watch_cancel,--wrap=replicas_apply_partition,--wrap=failover_start
   -Wl,--wrap=download_end,--wrap=reader_report_damage)
 
-unit_tests(sim_tests SOURCES checkers/remote_loss.c USES base)
+unit_tests(sim_tests SOURCES checkers/remote_loss.c checkers/client_history.c checkers/exemptions.c result.c USES base)
 
 # run_seeds.sh runs many more seeds from the release build.
 add_test(NAME sim_short COMMAND sim --seed 1 --count 4)

@@ -16,6 +16,7 @@
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/metadata_responses.h"
+#include "tests/sim/checkers/new_history.h"
 #include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/checkers/producer_expiry.h"
 #include "tests/sim/faults/clocks.h"
@@ -856,6 +857,7 @@ static void run_recovery_phase(struct simulation *run)
         wait_for_all(run);
     }
     if (!has_ended(run)) {
+        new_history_check_replicas(run);
         client_history_check_end(run->history);
     }
 }

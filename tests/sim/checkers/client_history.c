@@ -158,7 +158,7 @@ static struct client_history_entry *entry_at(struct client_history_part *p, int6
 }
 
 static void record_offset(struct client_history *history, int part, int64_t offset, int writer,
-                          int64_t number, const char *source)
+                          int64_t number, int32_t leader_epoch, const char *source)
 {
     struct client_history_part *p = &history->parts[part];
     if (offset < 0 || offset >= OFFSETS_MAX) {
@@ -166,7 +166,7 @@ static void record_offset(struct client_history *history, int part, int64_t offs
                          (long long)offset, p->name);
         return;
     }
-    if (exempt(EXEMPT_LOST_OFFSETS, offset >= p->divergence)) {
+    if (exempt(EXEMPT_LOST_OFFSETS, offset >= p->divergence && leader_epoch < p->history_epoch)) {
         return;
     }
     struct client_history_entry *entry = entry_at(p, offset);
@@ -189,7 +189,7 @@ static void record_offset(struct client_history *history, int part, int64_t offs
     }
     entry->writer = writer;
     entry->number = number;
-    p->high = offset + 1 > p->high ? offset + 1 : p->high;
+    p->high = MAX(p->high, MIN(offset + 1, p->divergence));
     if (history->idempotent[writer]) {
         check_stream(history, part, writer, number, offset);
     } else {
@@ -210,7 +210,7 @@ void client_history_sent(struct client_history *history, int writer, int part, i
 }
 
 void client_history_acked(struct client_history *history, int writer, int part, int64_t first,
-                          int32_t count, int64_t base_offset)
+                          int32_t count, int64_t base_offset, int32_t leader_epoch)
 {
     struct client_history_stream *stream = &history->parts[part].streams[writer];
     ASSERT(first >= 0 && (size_t)first + (size_t)count <= stream->count);
@@ -218,7 +218,8 @@ void client_history_acked(struct client_history *history, int writer, int part, 
         history->acked += !stream->numbers[first + i].acked;
         stream->numbers[first + i].acked = true;
         if (base_offset >= 0 && !exempt(EXEMPT_ACKS_ONE_OFFSET, history->losable[writer])) {
-            record_offset(history, part, base_offset + i, writer, first + i, "an acknowledgement");
+            record_offset(history, part, base_offset + i, writer, first + i, leader_epoch,
+                          "an acknowledgement");
         }
     }
 }
@@ -246,7 +247,7 @@ void client_history_rejected(struct client_history *history, int writer, int par
 }
 
 void client_history_read(struct client_history *history, int part, int64_t offset,
-                         const uint8_t *value, int32_t size)
+                         const uint8_t *value, int32_t size, int32_t leader_epoch)
 {
     struct client_history_part *p = &history->parts[part];
     int32_t head[2] = {-1, -1};
@@ -271,7 +272,7 @@ void client_history_read(struct client_history *history, int part, int64_t offse
                          (long long)offset, p->name, size, head[1], head[0], (long long)number);
         return;
     }
-    record_offset(history, part, offset, head[0], number, "a read");
+    record_offset(history, part, offset, head[0], number, leader_epoch, "a read");
 }
 
 void client_history_lost(struct client_history *history, const char *name, int64_t first,
@@ -300,10 +301,45 @@ void client_history_on_loss(struct client_history *history, const char *name, in
     FOR_EACH_MUTABLE(part, history->parts, history->part_count) {
         if (strcmp(part->name, name) == 0) {
             part->has_loss = true;
-            part->divergence = next == INT64_MAX ? MIN(part->divergence, first) : part->divergence;
-            part->high = MIN(part->high, part->divergence);
         }
     }
+}
+
+static void forget_offsets(struct client_history_part *p, int64_t first)
+{
+    for (; p->count > (size_t)first; p->count--) {
+        const struct client_history_entry *entry = &p->entries[p->count - 1];
+        if (entry->writer >= 0) {
+            struct client_history_record *n = &p->streams[entry->writer].numbers[entry->number];
+            n->copies--;
+            n->offset = n->offset >= first ? -1 : n->offset;
+        }
+    }
+}
+
+void client_history_diverge(struct client_history *history, const char *name, int64_t first,
+                            int32_t leader_epoch)
+{
+    FOR_EACH_MUTABLE(part, history->parts, history->part_count) {
+        if (strcmp(part->name, name) == 0) {
+            forget_offsets(part, first);
+            part->has_loss = true;
+            part->divergence = MIN(part->divergence, first);
+            part->history_epoch = MAX(part->history_epoch, leader_epoch);
+            part->high = MIN(part->high, first);
+        }
+    }
+}
+
+int64_t client_history_next_record(const struct client_history *history, int part, int64_t offset)
+{
+    const struct client_history_part *p = &history->parts[part];
+    for (; (size_t)offset < p->count; offset++) {
+        if (p->entries[offset].writer >= 0 && !p->entries[offset].is_lost) {
+            return offset;
+        }
+    }
+    return -1;
 }
 
 int64_t client_history_end_offset(const struct client_history *history, int part)

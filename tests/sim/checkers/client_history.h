@@ -39,9 +39,11 @@ void client_history_value(int writer, int part, int64_t number, struct bytes *ou
  * the first attempt to send them. */
 void client_history_sent(struct client_history *history, int writer, int part, int64_t first,
                          int32_t count);
-/* Records an acknowledgement. base_offset is -1 for a duplicate acknowledged without an offset. */
+/* Records an acknowledgement. base_offset is -1 for a duplicate acknowledged without an offset.
+ * Here and for a read, `leader_epoch` is the epoch in which the broker led when the request was
+ * sent, or -1. It matters only after client_history_diverge. */
 void client_history_acked(struct client_history *history, int writer, int part, int64_t first,
-                          int32_t count, int64_t base_offset);
+                          int32_t count, int64_t base_offset, int32_t leader_epoch);
 /* Call client_history_attempted before every Produce attempt, and client_history_rejected if its
  * error proves that nothing was written. The difference between the two counts limits how many
  * duplicates of a record the log may hold. */
@@ -50,16 +52,23 @@ void client_history_attempted(struct client_history *history, int writer, int pa
 void client_history_rejected(struct client_history *history, int writer, int part, int64_t first,
                              int32_t count);
 void client_history_read(struct client_history *history, int part, int64_t offset,
-                         const uint8_t *value, int32_t size);
+                         const uint8_t *value, int32_t size, int32_t leader_epoch);
 /* Allows a retry to store the records at the offsets [first, next) of the partition `name` again,
  * because no replica has them any more. */
 void client_history_lost(struct client_history *history, const char *name, int64_t first,
                          int64_t next);
 /* Notes an excused loss of those offsets. A record without a known offset may have been among them.
- * If `next` is INT64_MAX, the partition has diverged, and later offsets are ignored from now on. */
+ */
 void client_history_on_loss(struct client_history *history, const char *name, int64_t first,
                             int64_t next);
-/* Returns the offset after the highest one that was acknowledged or consumed. */
+/* Forgets the records from offset `first` on, because the leader of `leader_epoch` has lost them.
+ * What earlier leaders and followers report about those offsets is ignored from now on. */
+void client_history_diverge(struct client_history *history, const char *name, int64_t first,
+                            int32_t leader_epoch);
+/* Returns the first offset from `offset` on whose record is known and not lost, or -1. */
+int64_t client_history_next_record(const struct client_history *history, int part, int64_t offset);
+/* Returns the offset after the highest one that was acknowledged or consumed, but at most the first
+ * one that has diverged. */
 int64_t client_history_end_offset(const struct client_history *history, int part);
 /* Checks that every acknowledged record was found. Call after the final read of all partitions. */
 void client_history_check_end(struct client_history *history);

@@ -42,7 +42,8 @@ struct client_history_part {
     size_t capacity;
     int64_t high;
     bool has_loss;      /* See client_history_on_loss. */
-    int64_t divergence; /* The offsets from this one on identify no record; INT64_MAX for none. */
+    int64_t divergence; /* The offsets from this one on have been reused; INT64_MAX for none. */
+    int32_t history_epoch; /* Only a leader of this epoch or a later one knows their records. */
     struct client_history_stream streams[CLIENT_HISTORY_WRITERS_MAX];
     struct client_history_commit *commits;
     size_t commit_count;

@@ -44,6 +44,7 @@ struct committed_log {
     size_t capacity;
     int32_t leader_epoch;      /* The latest one in which a replica extended `epochs`. */
     int32_t reported_epoch;    /* That of the last election that was reported as unclean. */
+    int32_t history_epoch;     /* That of the leader with the latest excused loss. */
     int64_t held[SERVERS_MAX]; /* How many of the records each running replica last had. */
     /* By replica: a bit for each broker that was fenced in its metadata at that time. */
     uint32_t fenced[SERVERS_MAX];
@@ -386,8 +387,7 @@ static void check_leader(struct election_checker *self, const struct replica *re
              replica->key.partition, (long long)end, committed->count - 1);
     exemption_count(EXEMPT_UNCLEAN_ELECTION_LOSS);
     self->run->stats->lossy_elections++;
-    excused_losses_add(self->run, (int)(committed - self->logs), end, DIVERGED_END);
-    committed->count = (size_t)end;
+    excused_losses_diverge(self->run, (int)(committed - self->logs), end, replica->leader_epoch);
     self->has_final_loss |= excused_losses_end_run(self->run);
     for (int i = 0; i < self->run->broker_count; i++) {
         if (committed->held[i] > end &&
@@ -409,6 +409,15 @@ static void poll_replica(void *ctx, struct replica *replica)
     check_leader(self, replica);
 }
 
+/* Returns false if the replica's high watermark may still cover the records of an excused loss. */
+static bool has_latest_history(const struct committed_log *committed, const struct replica *replica)
+{
+    int64_t last = replica->high_watermark - 1;
+    return (replica->role == REPLICA_LEADER && replica->leader_epoch >= committed->history_epoch) ||
+           (last >= log_start(replica->log) &&
+            log_epoch_at(replica->log, last) >= committed->history_epoch);
+}
+
 static void note_replica(void *ctx, struct replica *replica)
 {
     struct committed_log *committed = committed_log_of(ctx, replica);
@@ -419,10 +428,12 @@ static void note_replica(void *ctx, struct replica *replica)
     /* A leader can commit records and begin to close its log in the same event. */
     const struct log *source = replica->state == REPLICA_CLOSING ? replica->log : log;
     const struct election_checker *self = ctx;
-    int64_t divergence =
-        excused_losses_divergence(self->run, replica->topic, replica->key.partition);
-    committed->count = (size_t)MIN((int64_t)committed->count, divergence);
-    while (source != NULL && (int64_t)committed->count < MIN(replica->high_watermark, divergence)) {
+    int64_t end = replica->high_watermark;
+    if (source != NULL && !has_latest_history(committed, replica)) {
+        end =
+            MIN(end, excused_losses_divergence(self->run, replica->topic, replica->key.partition));
+    }
+    while (source != NULL && (int64_t)committed->count < end) {
         int64_t offset = (int64_t)committed->count;
         *MEM_PUSH(committed->epochs, committed->count, committed->capacity) =
             offset >= log_start(source) ? log_epoch_at(source, offset) : -1;
@@ -534,6 +545,24 @@ int64_t election_checker_shared_end(const struct simulation *run, int tracked,
                                     const struct log *log)
 {
     return held_end(&run->elections->logs[tracked], log);
+}
+
+bool election_checker_lacks_new_records(const struct simulation *run, int tracked,
+                                        const struct log *log)
+{
+    const struct committed_log *committed = &run->elections->logs[tracked];
+    const struct tracked_log *name = checker_log(run->checker, tracked);
+    return (int64_t)committed->count >
+           MAX(held_end(committed, log),
+               excused_losses_divergence(run, name->topic, name->partition));
+}
+
+void election_checker_diverge(struct simulation *run, int tracked, int64_t first,
+                              int32_t leader_epoch)
+{
+    struct committed_log *committed = &run->elections->logs[tracked];
+    committed->count = MIN(committed->count, (size_t)first);
+    committed->history_epoch = MAX(committed->history_epoch, leader_epoch);
 }
 
 /* Returns true if the leader's damage keeps this follower from catching up. With the offsets 40 to

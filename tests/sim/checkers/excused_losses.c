@@ -5,6 +5,7 @@
 #include "broker/metadata/internal_topics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/workloads/loss_operator.h"
@@ -122,6 +123,15 @@ void excused_losses_add(struct simulation *run, int tracked, int64_t first, int6
     if (run->shares != NULL) {
         update_share_group(run);
     }
+}
+
+void excused_losses_diverge(struct simulation *run, int tracked, int64_t first,
+                            int32_t leader_epoch)
+{
+    election_checker_diverge(run, tracked, first, leader_epoch);
+    client_history_diverge(run->history, checker_log(run->checker, tracked)->name, first,
+                           leader_epoch);
+    excused_losses_add(run, tracked, first, DIVERGED_END);
 }
 
 bool excused_losses_end_run(const struct simulation *run)

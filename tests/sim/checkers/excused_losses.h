@@ -2,7 +2,8 @@
  * loss, and the other checkers ask here which of their checks no longer apply.
  *
  * A lost range leaves a gap, and the later offsets keep their records. After a divergence, a leader
- * gives the offsets from some point on to new records, so only the earlier ones can be checked.
+ * gives the offsets from some point on to new records, so most checks cover only the earlier ones.
+ * new_history.h says how the later ones are checked.
  *
  * The functions accept any partition. One that the checker does not track has no losses. */
 #pragma once
@@ -18,6 +19,10 @@ void excused_losses_free(struct simulation *run);
 void excused_losses_start_operator(struct simulation *run);
 /* Excuses the loss of the offsets [first, next) of a tracked log, and starts the operator. */
 void excused_losses_add(struct simulation *run, int tracked, int64_t first, int64_t next);
+/* Excuses the loss of a tracked log's end, from offset `first` on. A new history begins there with
+ * the leader of `leader_epoch`, even if the log has diverged before. */
+void excused_losses_diverge(struct simulation *run, int tracked, int64_t first,
+                            int32_t leader_epoch);
 /* Returns true after a loss in __remote_log_metadata. Any tiered partition may depend on the lost
  * records, so the run ends without its final checks. With --end-at-loss, any loss ends it. */
 bool excused_losses_end_run(const struct simulation *run);

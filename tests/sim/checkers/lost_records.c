@@ -322,7 +322,8 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
                                   .late = late_replicas_of(self->run, replica)};
     }
     if (!lacks_answer || tracked < 0 || self->late[tracked].since_us > 0 ||
-        checker_high_watermark(self->run->checker, tracked) <= log_assigned_end(replica->log)) {
+        (checker_high_watermark(self->run->checker, tracked) <= log_assigned_end(replica->log) &&
+         !election_checker_lacks_new_records(self->run, tracked, replica->log))) {
         return;
     }
     exemption_count(EXEMPT_LATE_REPLICAS);
@@ -331,7 +332,8 @@ static void check_restored_leader(struct loss_checker *self, const struct leader
     self->late[tracked] = late_replicas_of(self->run, replica);
     self->late_count++;
     int64_t shared_end = election_checker_shared_end(self->run, tracked, replica->log);
-    excused_losses_add(self->run, tracked, MIN(shared_end, replica->epoch_start), DIVERGED_END);
+    excused_losses_diverge(self->run, tracked, MIN(shared_end, replica->epoch_start),
+                           replica->leader_epoch);
 }
 
 /* Returns the leader epoch of the missing offset if the replica has that offset, or else -1. */

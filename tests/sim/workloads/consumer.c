@@ -17,6 +17,7 @@
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/checkers/new_history.h"
 #include "tests/sim/checkers/remote_reads.h"
 
 /* RACK_SINCE is the first Fetch version that carries the consumer's rack (KIP-392). */
@@ -52,6 +53,7 @@ struct consumer {
     int64_t high[PARTS_MAX];
     struct watermarks watermarks[PARTS_MAX];
     int32_t epochs[PARTS_MAX];        /* Leader epochs sent in the current fetch. */
+    int32_t led_epochs[PARTS_MAX];    /* Those in which the broker then led, or -1. */
     struct seen seen[PARTS_MAX];      /* The last record read from each partition. */
     int32_t lookup_epochs[PARTS_MAX]; /* The last leader epoch that prompted a lookup. */
     int lookup_part;                  /* Partition index of the current ListOffsets request. */
@@ -132,7 +134,8 @@ static void process_batch(struct consumer *consumer, int part, const uint8_t *da
                 (long long)consumer->position[part] - 1, name, (long long)record.offset);
             break;
         }
-        client_history_read(history, part, record.offset, record.value.data, record.value.size);
+        client_history_read(history, part, record.offset, record.value.data, record.value.size,
+                            consumer->led_epochs[part]);
         consumer->position[part] = record.offset + 1;
         consumer->seen[part] = (struct seen){record.offset, record.timestamp};
     }
@@ -383,6 +386,7 @@ static void fetch(struct consumer *consumer)
         } else if ((leader < 0 || leads == leader) && !seen_enough(consumer, part) &&
                    (count < 2 || part != from || random_chance(run, 50))) {
             leader = leads;
+            consumer->led_epochs[part] = new_history_leader_epoch(run, part, leader);
             add_part(consumer, call, part, plan, partition, route);
         }
     }

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/format/format.h"
 #include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 #include "common/wire/messages/delete_records.h"
@@ -74,6 +75,11 @@ static void skip_damage(void *ctx, struct replica *replica)
     sim_note(run->sim, "the operator skips the offsets [%lld, %lld) of %s-%d",
              (long long)range->first_offset, (long long)range->next_offset, replica->topic,
              replica->key.partition);
+    /* Beyond a divergence, the range needs no excuse of its own, so the history does not know it.
+     */
+    char name[LOG_NAME_MAX];
+    snprintf(name, sizeof name, "%s-%d", replica->topic, replica->key.partition);
+    client_history_lost(run->history, name, range->first_offset, range->next_offset);
     struct call *call = call_new(self->actor.client, WIRE_SKIP_DAMAGE, 0, on_response, self);
     *(struct skip_damage_request *)call->body =
         (struct skip_damage_request){.topic = wire_str(arena_strdup(&call->arena, replica->topic)),

@@ -19,6 +19,7 @@
 #include "tests/sim/checkers/handover.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/checkers/new_history.h"
 
 enum { QUEUE_BATCHES = 5, BATCH_RECORDS = 12, TIMEOUT_MS = 1500 };
 
@@ -63,6 +64,7 @@ struct producer {
 struct sent_part {
     struct batch_queue *queue;
     int64_t first;
+    int32_t led_epoch; /* The epoch in which the broker led when the request was sent, or -1. */
 };
 
 struct sent {
@@ -111,7 +113,7 @@ static void acked(struct producer *p, struct sent_part *part, int64_t base_offse
     batch->acked = true;
     part->queue->any_acked = true;
     client_history_acked(p->actor.simulation->history, p->writer, part->queue->part, batch->first,
-                         batch->count, base_offset);
+                         batch->count, base_offset, part->led_epoch);
     pop_acked(part->queue);
 }
 
@@ -293,7 +295,11 @@ static void add_part(struct producer *p, struct call *call, struct batch_queue *
     batch->in_flight = true;
     client_history_attempted(p->actor.simulation->history, p->writer, queue->part, batch->first,
                              batch->count);
-    sent->parts[sent->count++] = (struct sent_part){.queue = queue, .first = batch->first};
+    sent->parts[sent->count++] =
+        (struct sent_part){.queue = queue,
+                           .first = batch->first,
+                           .led_epoch = new_history_leader_epoch(p->actor.simulation, queue->part,
+                                                                 route->leaders[queue->partition])};
 }
 
 static struct call *new_request(struct producer *p)

@@ -206,7 +206,7 @@ static bool check_record(struct simulation *run, int part, const struct record *
 {
     if (run->transactions == NULL) {
         client_history_read(run->history, part, record->offset, record->value.data,
-                            record->value.size);
+                            record->value.size, -1);
         return false;
     }
     int key = txn_decode_int(record->key);
