@@ -12,11 +12,19 @@ static void submit_rolls(struct log *log)
     if (log->dir->space.full) {
         return;
     }
+    const struct txns *aborted = &log->producers->aborted;
     for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (segment->sealed && segment->exists && segment->end_offset <= log->written &&
             arbiter_admits(log, ACCESS_INDEX, segment)) {
             roll_submit(log, segment);
+        }
+        /* Segment 8 has an abort marker, and its flush waits for another job or finds the disk
+         * full. If the flush of segment 13 wrote its snapshot first, recovery after a crash would
+         * replay from there, find no 8.txnindex, and take the aborted records for committed. */
+        if (txns_count_below(aborted, segment->end_offset) >
+            txns_count_below(aborted, segment->base_offset)) {
+            break;
         }
     }
 }

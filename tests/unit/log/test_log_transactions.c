@@ -310,6 +310,33 @@ static void test_truncated_marker_in_earlier_index(void **state)
     fixture_free(fx);
 }
 
+/* Recovery looks for no abort marker below a snapshot, so the snapshot of a later segment must not
+ * be written before this segment's .txnindex. Source: invariant 5 of broker/log/README.md. */
+static void test_snapshot_waits_for_earlier_txn_index(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(5);
+    fx->config.segment_bytes = 1500;
+    assert_true(fixture_open(fx));
+    /* The first segment's flush fails only when the later ones have been rolled. */
+    sim_disk_hang(fx->node, 1U << SIM_OPEN, "00000000000000000000.txnindex", 200000);
+    sim_disk_fail(fx->node, 1U << SIM_WRITE, "00000000000000000000.txnindex", 1, ERR_NO_SPACE,
+                  true);
+    append(fx, 0, TXN_DATA);
+    append(fx, 0, TXN_ABORT);
+    for (int i = 0; i < STEPS; i++) {
+        append(fx, 0, TXN_NONE);
+    }
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 500));
+    assert_true(sim_disk_failed(fx->node) > 0);
+    fixture_crash(fx, SIM_KILL);
+    sim_disk_heal(fx->node);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, RANGE, NULL, NULL), 1);
+    fixture_free(fx);
+}
+
 /* The transactions begin, are stored in the snapshot, and end in three different orders. */
 static void test_oldest_open_transaction(void **state)
 {
@@ -343,6 +370,7 @@ TEST_MAIN()
         cmocka_unit_test(test_start_offset_in_open_transaction),
         cmocka_unit_test(test_truncated_marker),
         cmocka_unit_test(test_truncated_marker_in_earlier_index),
+        cmocka_unit_test(test_snapshot_waits_for_earlier_txn_index),
         SLOW_TEST(cmocka_unit_test(test_random_scenarios)),
         SLOW_TEST(cmocka_unit_test(test_random_scenarios_with_compaction)),
         cmocka_unit_test(test_oldest_open_transaction),
