@@ -77,7 +77,7 @@ def test_request_sequences_with_new_seeds():
 @pytest.mark.sim
 @pytest.mark.parametrize('mode', SIM_MODES)
 def test_simulator(mode):
-    run(SIM, *mode.split(), '--seed', LONG_SEED, '--count', SIM_MODES[mode])
+    run('tests/sim/run_seeds.sh', SIM, LONG_SEED, SIM_MODES[mode], *mode.split())
 
 
 @pytest.mark.sim
