@@ -180,6 +180,8 @@
       "A partition needs an operator if all its candidates have lost their log directory.")        \
     X(UNDELETE_UNCLEAN_ELECTION, SKIPPED,                                                          \
       "An unclean election may lose records, offsets or outcomes of the undeleted topic.")         \
+    X(UNTRACKED_RESTORE, SKIPPED,                                                                  \
+      "An unclean election may lose new records of a restored topic that is about to be deleted.") \
     X(UNDELETE_DISK_FAULT, EXCUSED,                                                                \
       "A deleted topic is not replicated, so a fault of its disks may cost it records.")           \
     /* The consequences of such a loss (excused_losses.h) */                                       \

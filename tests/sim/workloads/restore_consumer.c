@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
@@ -36,10 +37,18 @@ static void fail_at(struct restore_consumer *self, int64_t offset, const char *w
                      (long long)offset, self->plan->topic->name, self->partition, what);
 }
 
+/* A topic that the operator will delete is not tracked, so elections.c excuses no loss in it. */
 static bool is_lost(const struct restore_consumer *self, int64_t offset)
 {
-    return excused_losses_overlap(self->actor.simulation, self->plan->topic->name, self->partition,
-                                  offset, offset + 1);
+    const struct simulation *run = self->actor.simulation;
+    const struct restore_plan *plan = self->plan;
+    bool is_new_and_untracked =
+        plan->sequel == SEQUEL_DELETE && offset >= plan->partitions[self->partition].end_offset;
+    return excused_losses_overlap(run, plan->topic->name, self->partition, offset, offset + 1) ||
+           exempt(EXEMPT_UNTRACKED_RESTORE,
+                  is_new_and_untracked && run->may_have_lost_records &&
+                      election_checker_reported_after(run, &plan->topic->id, self->partition,
+                                                      plan->max_epoch));
 }
 
 static void begin_partition(struct restore_consumer *self, int32_t index)
