@@ -1,4 +1,4 @@
-foreach(dir base libraries jvm aws wire acl placement sasl kerberos regex providers tls_config secrets client net credentials)
+foreach(dir base libraries jvm aws wire old_formats acl placement sasl kerberos regex providers tls_config secrets client net credentials)
   add_subdirectory(${dir})
 endforeach()
 

@@ -55,6 +55,7 @@ TESTS_BY_SOURCE = {
     'common/kerberos': 'kerberos',
     'common/libraries': 'kerberos s3_contract metrics_endpoint bundle',
     'common/net': 'tls jks secure_connection',
+    'common/old_formats': 'credentials',
     'common/placement': 'drain_and_spread integration/self_healing advice',
     'common/providers': 'secure_connection',
     'common/regex': 'consumer_protocol',

@@ -23,7 +23,8 @@
 #   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;
 #                the rebuild and the drain of a broker in a cluster with 1,000 partitions
 #   tenants      one tenant exhausts each shared limit of three nodes, across restarts, and another is still served
-#   upgrade      rolling upgrades from an older commit under traffic, with security, backups and held topics
+#   upgrade      rolling upgrades from the previous release under traffic, with security, backups and held topics;
+#                upgrades from older releases after a kill of all nodes
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   kafka-tests  Apache Kafka's own clients, Streams, server and tools integration tests
 #   full         full and hung disks
@@ -51,8 +52,8 @@
 #   HEALTHY_SECONDS  run time of the healthy suite, and of the healthy groups (3600)
 #   LOAD_MINUTES   run time of the overload test (30)
 #   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
-#   UPGRADE_FROM   the commit or barnabasd program to upgrade from (c1f40e62c, which is 0.12.0)
-#   OBSOLETE_FROM  the same for the release that must be refused (aa0217ae, which is 0.11.0)
+#   UPGRADE_FROM   the commit or barnabasd program to upgrade from (24054ce20, which is 0.13.0)
+#   RELEASE_0_10_0, RELEASE_0_11_0, RELEASE_0_12_0  the same for the releases that need a stop of all nodes (their commits)
 #   ROUNDS         rounds of the namespaces suite, about six minutes each (5)
 #
 # Exit status: 0 if all passed, 1 if a test failed, 2 for an unknown suite or missing packages.

@@ -1,11 +1,13 @@
 /* Writes the feature levels and users of a new cluster, in one metadata transaction (KIP-868).
- * A cluster that other software created gets only the row STORED_KEY_OLDEST_RELEASE. */
+ * A cluster that other software or an earlier release created gets only the row
+ * STORED_KEY_OLDEST_RELEASE, and its stored rows in today's format. */
 #include "broker/config/broker_config.h"
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/release_level.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/old_formats/old_rows.h"
 #include "common/wire/adoption.h"
 #include "common/wire/messages/abort_transaction_record.h"
 #include "common/wire/messages/begin_transaction_record.h"
@@ -24,9 +26,32 @@ static void abort_open_transaction(const struct controller *controller, struct r
              "controller: aborting a metadata transaction left open by the previous controller");
 }
 
+/* The image converts old rows as it applies them, so its texts are in today's format. Writing them
+ * back lets 0.13.0 and a snapshot of Apache Kafka have them too. */
+static void rewrite_old_rows(const struct image *image, struct record_list *records)
+{
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        enum stored_table host = old_rows_host_of(table);
+        if (host == STORED_TABLE_COUNT) {
+            continue;
+        }
+        FOR_EACH_ROW(row, image, table, "") {
+            stored_table_put_text(records, table, row->key, row->text);
+            if (host != table) { /* Kafka would keep both, and could revive the old value. */
+                stored_table_delete(records, host, row->key);
+            }
+        }
+    }
+}
+
+/* The row comes last, so the next controller repeats a rewrite that a crash has cut short. */
 static void store_oldest_release(const struct controller *controller, struct record_list *records)
 {
-    if (stored_table_number(controller->image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE) <
+    const struct image *image = controller->image;
+    if (!stored_table_has(image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE)) {
+        rewrite_old_rows(image, records);
+    }
+    if (stored_table_number(image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE) <
         BARNABAS_LEVEL_OLDEST) {
         stored_table_put_number(records, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE,
                                 BARNABAS_LEVEL_OLDEST);

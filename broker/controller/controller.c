@@ -187,7 +187,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
     final_uploads_start(controller);
     struct record_list records = {0};
     bootstrap_records(controller, &records);
-    bool ok = records.count == 0 || controller_append(controller, &records, true) == ERR_NONE;
+    bool ok = records.count == 0 || controller_append(controller, &records, false) == ERR_NONE;
     record_list_free(&records);
     /* The previous controller may have stopped after unfencing a broker but before electing
      * leaders. */

@@ -1,1 +1,1 @@
-module(metadata USES acl wire base)
+module(metadata USES old_formats acl wire base)

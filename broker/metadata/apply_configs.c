@@ -1,6 +1,7 @@
 /* Applies config, feature level and producer id records. */
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/topic_memory.h"
+#include "common/old_formats/old_rows.h"
 #include "common/wire/messages/config_record.h"
 #include "common/wire/messages/feature_level_record.h"
 #include "common/wire/messages/producer_ids_record.h"
@@ -37,8 +38,10 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
     const struct config_record *record = msg;
     enum stored_table table;
     if (stored_table_of_resource(record->resource_type, record->resource_name, &table)) {
-        stored_table_apply(ctx->image, table, wire_str_dup(ctx->arena, record->name),
-                           wire_str_dup(ctx->arena, record->value));
+        const char *key = wire_str_dup(ctx->arena, record->name);
+        const char *text =
+            old_rows_convert(&table, key, wire_str_dup(ctx->arena, record->value), ctx->arena);
+        stored_table_apply(ctx->image, table, key, text);
         if (ctx->delta != NULL) {
             ctx->delta->released_topics |=
                 table == STORED_BACKUP_PURGES || table == STORED_FORMER_NAMES ||

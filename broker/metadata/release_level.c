@@ -2,7 +2,8 @@
 
 #include "common/wire/features.h"
 
-int release_level_of(const struct image_feature_range *features, int32_t count)
+/* Returns the level in a registration's features, or 0 if they have none. */
+static int find_level(const struct image_feature_range *features, int32_t count)
 {
     int at = FIND_INDEX(i, count, strcmp(features[i].name, BARNABAS_FEATURE) == 0);
     return at >= 0 ? features[at].max : 0;
@@ -10,7 +11,7 @@ int release_level_of(const struct image_feature_range *features, int32_t count)
 
 bool release_level_is_kafka(const struct image_feature_range *features, int32_t count)
 {
-    return release_level_of(features, count) < BARNABAS_LEVEL_0_13;
+    return find_level(features, count) == 0 && !release_level_is_obsolete(features, count);
 }
 
 int32_t release_level_find_kafka_broker(const struct image *image)
@@ -25,7 +26,7 @@ int32_t release_level_find_kafka_broker(const struct image *image)
 
 bool release_level_is_obsolete(const struct image_feature_range *features, int32_t count)
 {
-    int level = release_level_of(features, count);
+    int level = find_level(features, count);
     if (level > 0) {
         return level < BARNABAS_LEVEL_OLDEST;
     }

@@ -21,6 +21,7 @@
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/metadata_compatibility.h"
+#include "broker/server/obsolete_nodes.h"
 #include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
@@ -194,7 +195,6 @@ static enum outcome switch_image(struct publication *p)
     metadata_cache_apply(broker->api.metadata_cache, &p->changes);
     client_quotas_apply(broker->api.quotas, &p->changes);
     api_statistics_apply(&broker->api, &p->changes);
-    bool was_caught_up = broker->has_caught_up;
     broker->has_caught_up |= quorum_caught_up(broker->quorum);
     broker->api.acls_loaded |= broker->has_caught_up;
     /* Check the feature levels only once the node has caught up with the metadata log, because a
@@ -203,9 +203,7 @@ static enum outcome switch_image(struct publication *p)
         !metadata_require_features(broker, broker->image, "the cluster")) {
         return FAILED;
     }
-    if (was_caught_up) {
-        metadata_report_obsolete_node(broker, p->old_image);
-    } else if (broker->has_caught_up && !metadata_require_upgraded_cluster(broker)) {
+    if (!obsolete_nodes_check(broker, p->old_image)) {
         return FAILED;
     }
     retire_startup_credentials(broker);
@@ -448,8 +446,7 @@ static void on_activated(void *ctx, int32_t epoch)
 {
     struct broker *broker = ctx;
     if (broker->exit_code != BROKER_EXIT_OK ||
-        !metadata_require_features(broker, broker->image, "the cluster") ||
-        !metadata_require_upgraded_cluster(broker)) {
+        !metadata_require_features(broker, broker->image, "the cluster")) {
         return; /* the controller must not append to metadata that it does not understand */
     }
     controller_activate(broker->controller, epoch);

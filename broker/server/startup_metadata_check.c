@@ -3,8 +3,7 @@
  * byte for byte as it was.
  *
  * Happy path: a job reads the newest snapshot, the log after it and the bootstrap records -> every
- * record type is known, the final feature levels are supported, and the node last ran a supported
- * release -> the start continues.
+ * record type is known, and the final feature levels are supported -> the start continues.
  *
  * Failure modes: unsupported or inaccessible metadata stops the node. The local
  * log may be stale, so unsupported feature levels are accepted if another controller reports newer,
@@ -32,8 +31,6 @@ struct node_preflight {
     enum err error;
     struct err_text text;
     bool snapshot_damaged;
-    bool is_incomplete; /* Damage hides records, perhaps including the latest registration. */
-    struct image *registrations;
     struct image *image;         /* A partial image; see is_inspected(). */
     int64_t last_feature_offset; /* The offset of the last FeatureLevelRecord. */
     /* Describes the first unsupported metadata record, or is empty if there is none. */
@@ -50,7 +47,7 @@ struct node_preflight {
 static bool is_inspected(const struct record_type *type, struct wire_in body)
 {
     if (type->key == RECORD_CONFIG) {
-        return wire_get_i8(&body) == IMAGE_RESOURCE_BROKER; /* for the stored tables */
+        return wire_get_i8(&body) == IMAGE_RESOURCE_BROKER; /* for the blocked principals */
     }
     return type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
            type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION ||
@@ -72,10 +69,6 @@ static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64
     }
     if (error == ERR_NONE && is_inspected(type, in)) {
         error = image_apply_record(check->image, NULL, data, size_bytes, offset, 0, 0, &text);
-    } else if (error == ERR_NONE &&
-               (type->key == RECORD_REGISTER_BROKER || type->key == RECORD_REGISTER_CONTROLLER)) {
-        error =
-            image_apply_record(check->registrations, NULL, data, size_bytes, offset, 0, 0, &text);
     }
     /* Report only the first record with an unsupported type or version. Malformed records are
      * ignored here, because they may be uncommitted. A committed one is reported later, when the
@@ -90,8 +83,7 @@ static void read_directory(struct env_job *job, struct env_fs *fs)
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
     check->error = quorum_inspect(fs, check->dir, inspect_record, check, NULL, &check->text);
     check->snapshot_damaged = check->error == ERR_CORRUPT;
-    check->is_incomplete = check->error == ERR_TRUNCATED || check->snapshot_damaged;
-    if (check->is_incomplete) {
+    if (check->error == ERR_TRUNCATED || check->snapshot_damaged) {
         check->error = ERR_NONE;
     }
     bootstrap_read(fs, check->dir, &check->bootstrap);
@@ -107,10 +99,6 @@ static bool evaluate(struct node_preflight *check)
     if (check->error != ERR_NONE && check->error != ERR_NOT_FOUND) {
         server_fail(broker, exit_code_for(check->error), "cannot read %s: %s", source.text,
                     check->text.text);
-        return false;
-    }
-    if (!check->is_incomplete && !metadata_require_upgraded_directory(broker, check->registrations,
-                                                                      check->image, source.text)) {
         return false;
     }
     if (!check->features_superseded &&
@@ -191,7 +179,6 @@ void startup_check_begin(struct broker *broker, const char *dir,
     check->then = then;
     check->dir = mem_strdup(dir);
     check->image = image_new();
-    check->registrations = image_new();
     check->job.run = read_directory;
     check->job.done = on_directory_read;
     check->queue = env_queue_open(broker->env, ENV_WORKER_META);
@@ -214,7 +201,6 @@ void startup_check_free(struct broker *broker)
     if (check != NULL) {
         voter_query_free(check->query);
         image_free(check->image);
-        image_free(check->registrations);
         image_free(check->bootstrap.image);
         mem_free(check->dir);
         mem_free(check);

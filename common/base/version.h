@@ -3,8 +3,8 @@
 
 #include <stdbool.h>
 
-/* The oldest release whose nodes, consoles and files this one accepts. */
-#define RELEASE_OLDEST   "0.12.0"
+/* The oldest release whose running nodes can share a cluster with this one. */
+#define RELEASE_OLDEST   "0.13.0"
 #define RELEASE_OBSOLETE "a release before " RELEASE_OLDEST
 
 /* Returns the release, such as "0.12.0". It is a valid client software version (KIP-511). */

@@ -49,7 +49,7 @@ enum backup_config_origin {
 
 /* The access to a resource without ACLs. */
 enum backup_access {
-    BACKUP_ACCESS_UNKNOWN,   /* The cluster has no intact description. */
+    BACKUP_ACCESS_UNKNOWN,   /* The description is not intact, or 0.10.0 wrote it. */
     BACKUP_ACCESS_UNCHECKED, /* There is no authorizer. */
     BACKUP_ACCESS_ALLOWED,   /* By allow.everyone.if.no.acl.found. */
     BACKUP_ACCESS_DENIED

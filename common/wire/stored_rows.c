@@ -8,8 +8,6 @@
 #include "common/wire/stored_rows.h"
 #include "common/wire/stored_text.h"
 
-#define VERSION_PREFIX "@v"
-
 /* Sums and differences of two such numbers do not overflow. */
 static bool is_amount(int64_t number)
 {
@@ -239,19 +237,14 @@ static bool parse_key(enum stored_key_kind kind, const char *key, struct stored_
     return is_valid && *at == '\0';
 }
 
-bool stored_text_is_unversioned(const char *text)
-{
-    return !starts_with(text, VERSION_PREFIX);
-}
-
 static enum stored_status decode_value(const struct stored_row *row, struct arena *arena,
                                        void *value)
 {
     const struct stored_table_def *def = &stored_table_defs[row->table];
-    if (stored_text_is_unversioned(row->text)) {
+    if (!starts_with(row->text, STORED_VERSION_PREFIX)) {
         return STORED_MALFORMED_VALUE;
     }
-    const char *at = row->text + strlen(VERSION_PREFIX);
+    const char *at = row->text + strlen(STORED_VERSION_PREFIX);
     int64_t version = 0;
     if (!stored_get_number(&at, def->schema->min, INT16_MAX, &version) || *at++ != ':') {
         return STORED_MALFORMED_VALUE;
@@ -295,7 +288,7 @@ const char *stored_row_encode(enum stored_table table, const void *value, struct
 {
     const struct wire_message *schema = stored_table_defs[table].schema;
     LOCAL_BYTES(text);
-    bytes_printf(&text, VERSION_PREFIX "%d:", schema->max);
+    bytes_printf(&text, STORED_VERSION_PREFIX "%d:", schema->max);
     stored_put_message(&text, schema, value);
     bytes_append(&text, "", 1);
     return arena_dup(arena, text.data, text.size);

@@ -53,9 +53,10 @@ enum { STORED_NAME_HASHES = 16384 };
 #define STORED_KEY_OFFSETS_ADOPTED "offsets.adopted"
 /* The time since which self-healing has been paused. */
 #define STORED_KEY_PAUSED "self.healing.paused"
-/* A release level. A controller has found no node and no row of an earlier release. */
+/* A release level. The controller that stored it has rewritten all rows without a version, and
+ * refuses the brokers of earlier releases. */
 #define STORED_KEY_OLDEST_RELEASE "oldest.release"
-/* The key "rows.versioned" is retired. Release 0.12.0 stores it whenever it is absent. */
+/* The key "rows.versioned" is retired, and upgraded clusters still have its row. */
 
 enum stored_key_kind {
     STORED_BY_NAME,      /* any text */
@@ -115,8 +116,6 @@ struct stored_row {
     int64_t number;
 };
 
-/* Returns true if an encoded value lacks the version prefix. It is then malformed. */
-bool stored_text_is_unversioned(const char *text);
 /* Checks a key and an encoded value, which may be any text. The result borrows both. */
 struct stored_row stored_row_parse(enum stored_table table, const char *key, const char *text);
 /* Decodes a row into `value`, a struct of the table's schema, which then points only into `arena`.

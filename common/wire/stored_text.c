@@ -3,8 +3,7 @@
 
 static const char digits[] = "0123456789abcdef";
 
-/* Returns a size of -1 unless all of `text` consists of pairs of digits. */
-static struct wire_bytes decode_hex(const char *text, struct arena *arena)
+struct wire_bytes stored_get_bytes(const char *text, struct arena *arena)
 {
     size_t length = strspn(text, digits);
     if (text[length] != '\0' || length % 2 != 0) {
@@ -30,7 +29,7 @@ void stored_put_message(struct bytes *out, const struct wire_message *schema, co
 bool stored_get_message(const char *text, const struct wire_message *schema, int16_t version,
                         struct arena *arena, void *message)
 {
-    struct wire_bytes bytes = decode_hex(text, arena);
+    struct wire_bytes bytes = stored_get_bytes(text, arena);
     if (bytes.size < 0) {
         return false;
     }

@@ -1,8 +1,12 @@
-/* Numbers and bytes as the text of a stored row. Private to this module. */
+/* Numbers and bytes as the text of a stored row. Only for this module and common/old_formats. */
 #pragma once
 
 #include "common/wire/wire.h"
 
+#define STORED_VERSION_PREFIX "@v"
+
+/* Returns a size of -1 unless all of `text` consists of pairs of hexadecimal digits. */
+struct wire_bytes stored_get_bytes(const char *text, struct arena *arena);
 /* Appends the schema's latest version in hexadecimal, or nothing if it cannot be encoded. */
 void stored_put_message(struct bytes *out, const struct wire_message *schema, const void *message);
 /* Returns false unless `text` is exactly one message. */

@@ -1024,22 +1024,6 @@ static void select_first_checkpoint(void *ctx UNUSED, const char *key, struct by
     }
 }
 
-/* Source: the row is in the format of commit aa0217ae. */
-static void an_obsolete_backup_is_refused_under_any_gap_policy(UNUSED void **state)
-{
-    struct record_list rows = {0};
-    stored_table_put_text(&rows, STORED_POLICIES, "a partitions", "1..4");
-    assert_int_equal(controller_append(brokers_get(f.cluster, 1)->broker->controller, &rows, true),
-                     ERR_NONE);
-    record_list_free(&rows);
-    replace_cluster(ONE_BROKER);
-    for (request.on_gap = 0; request.on_gap <= RESTORE_GAP_KEEP_AFTER; request.on_gap++) {
-        assert_contains(send_restore(KAFKA_INVALID_REQUEST)->error_message,
-                        "restore it into a cluster of release 0.12.0");
-    }
-    assert_null(image_topic_by_name(brokers_get(f.cluster, 1)->broker->image, "t"));
-}
-
 static void damaged_checkpoints_are_reported(void **state)
 {
     (void)state;
@@ -1789,7 +1773,6 @@ TEST_MAIN()
         SLOW_TEST(RESTORE_TEST(a_follower_that_loses_its_complete_log_does_not_wait)),
         RESTORE_TEST(a_restored_mirror_topic_is_ordinary),
         RESTORE_TEST(a_mixed_cluster_refuses),
-        RESTORE_TEST(an_obsolete_backup_is_refused_under_any_gap_policy),
         RESTORE_TEST(a_claim_raises_the_generation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL) + run_borrowing_tests();

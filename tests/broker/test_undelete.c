@@ -559,9 +559,6 @@ static void test_a_broker_that_awaits_its_upgrade_ends_no_hold(UNUSED void **sta
                      ERR_NONE);
     record_list_free(&records);
     brokers_run(t, 5000);
-    assert_int_equal(ALTER(id), KAFKA_UNSUPPORTED_VERSION);
-    assert_true(held_topic_exists(image(), &id));
-    call(WIRE_UNREGISTER_BROKER, 0, &(struct unregister_broker_request){.broker_id = 9});
     assert_int_equal(ALTER(id), KAFKA_NONE);
 }
 

@@ -3,13 +3,9 @@
  * Apache Kafka 4.4.0. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/record_serde.h"
-#include "broker/metadata/release_level.h"
-#include "broker/metadata/stored_tables.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/crc32c.h"
-#include "common/wire/messages/register_broker_record.h"
-#include "common/wire/messages/register_controller_record.h"
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/support/test_main.h"
 
@@ -154,8 +150,8 @@ static void the_error_names_the_commands(void **state)
     struct three_brokers *t = killed_node();
     append_to_log(brokers_get(t, 1), share_on);
     append_to_log(brokers_get(t, 1), level_34);
-    assert_start_rejected(t, 1, "downgrade-feature share.version=2`");
-    assert_start_rejected(t, 1, "downgrade-feature metadata.version=33`");
+    assert_start_rejected(t, 1, "alter --downgrade-feature share.version=2`");
+    assert_start_rejected(t, 1, "alter --downgrade-feature metadata.version=33`");
     three_brokers_free(t);
 }
 
@@ -269,125 +265,6 @@ static void a_node_rejoins_after_the_cluster_disabled_the_feature(void **state)
     three_brokers_free(t);
 }
 
-/* What the releases register. Sources: commits 0c806e0e, aa0217ae and c1f40e62, and Kafka 4.4.0. */
-static const struct release {
-    int16_t min_metadata_version;
-    int16_t level;
-} release_0_9 = {17, 0}, release_0_11 = {17, 2}, release_0_12 = {17, 3}, kafka = {7, 0};
-
-static void put_registration(struct record_list *records, int32_t id, struct release release)
-{
-    struct register_broker_record_feature features[] = {
-        {wire_str("metadata.version"), release.min_metadata_version, 33},
-        {wire_str(BARNABAS_FEATURE), 0, release.level}};
-    WIRE_MESSAGE(register_broker_record, record);
-    record.broker_id = id;
-    record.features.items = features;
-    record.features.count = 1 + (release.level > 0);
-    record_list_add(records, RECORD_REGISTER_BROKER, 0, &record);
-}
-
-static void put_voter_of_0_11(struct record_list *records, int32_t id)
-{
-    struct register_controller_record_feature feature = {wire_str(BARNABAS_FEATURE), 0, 2};
-    WIRE_MESSAGE(register_controller_record, record);
-    record.controller_id = id;
-    record.features.items = &feature;
-    record.features.count = 1;
-    record_list_add(records, RECORD_REGISTER_CONTROLLER, 0, &record);
-}
-
-static void append_all(struct one_broker *b, struct record_list *records)
-{
-    for (size_t i = 0; i < records->count; i++) {
-        append_to_log(b, record_list_at(records, i));
-    }
-    record_list_free(records);
-}
-
-static void append_registration(struct one_broker *b, int32_t id, struct release release)
-{
-    struct record_list records = {0};
-    put_registration(&records, id, release);
-    append_all(b, &records);
-}
-
-static void a_directory_needs_release_0_12_or_kafka(void **state)
-{
-    (void)state;
-    const struct release successors[] = {release_0_12, kafka};
-    FOR_EACH(successor, successors, ARRAY_LENGTH(successors)) {
-        struct three_brokers *t = killed_node();
-        struct one_broker *b = brokers_get(t, 1);
-        append_registration(b, 1, release_0_9);
-        assert_start_rejected(t, 1, "last ran a release before 0.12.0");
-        append_registration(b, 1, release_0_11);
-        assert_start_rejected(
-            t, 1,
-            "last ran a release before 0.12.0. Nothing was changed; upgrade it to 0.12.0 first");
-        append_registration(b, 1, *successor);
-        brokers_start(t, 1);
-        assert_true(b->ready);
-        three_brokers_free(t);
-    }
-}
-
-static void an_unfinished_upgrade_stops_the_start(void **state)
-{
-    (void)state;
-    struct three_brokers *t = killed_node();
-    struct one_broker *b = brokers_get(t, 1);
-    struct record_list records = {0};
-    stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE);
-    put_voter_of_0_11(&records, 8); /* A controller that has left the quorum does not count. */
-    put_registration(&records, 9, release_0_11);
-    append_all(b, &records);
-    for (int start = 0; start < 2; start++) {
-        brokers_start(t, 1);
-        assert_rejected(b, "node 9 is registered with a release before 0.12.0");
-        assert_false(stored_table_has(b->broker->image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE));
-        brokers_kill(t, 1);
-    }
-    append_registration(b, 9, release_0_12);
-    brokers_start(t, 1);
-    assert_true(b->ready);
-    three_brokers_free(t);
-}
-
-/* Source: commit aa0217ae, which kept an unclean restart in another table until its conversion. */
-static void unversioned_rows_stop_the_start_until_they_are_converted(UNUSED void **state)
-{
-    struct three_brokers *t = killed_node();
-    struct one_broker *b = brokers_get(t, 1);
-    struct record_list old = {0};
-    stored_table_delete(&old, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE);
-    stored_table_put_text(&old, STORED_UNDELETED, "7", "100");
-    append_all(b, &old);
-    assert_start_rejected(t, 1, "Run 0.11.0 on all Barnabas nodes");
-
-    struct record_list converted = {0};
-    stored_table_put_number(&converted, STORED_UNCLEAN_RESTARTS, "7", 100);
-    stored_table_delete(&converted, STORED_UNDELETED, "7");
-    append_all(b, &converted);
-    brokers_start(t, 1);
-    assert_true(b->ready);
-    assert_int_equal(stored_table_count_unreadable(b->broker->image), 0);
-    assert_int_equal(
-        stored_table_number(b->broker->image, STORED_CLUSTER, STORED_KEY_OLDEST_RELEASE),
-        BARNABAS_LEVEL_OLDEST);
-    three_brokers_free(t);
-}
-
-static void an_old_node_that_joins_stops_no_other(void **state)
-{
-    (void)state;
-    struct three_brokers *t = killed_node();
-    append_registration(brokers_get(t, 1), 9, release_0_11);
-    brokers_start(t, 1);
-    assert_true(brokers_get(t, 1)->ready);
-    three_brokers_free(t);
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -398,10 +275,6 @@ TEST_MAIN()
         cmocka_unit_test(a_snapshot_supersedes_earlier_records),
         cmocka_unit_test(a_new_cluster_takes_its_levels_from_the_zero_snapshot),
         cmocka_unit_test(running_followers_stop),
-        cmocka_unit_test(a_directory_needs_release_0_12_or_kafka),
-        cmocka_unit_test(an_unfinished_upgrade_stops_the_start),
-        cmocka_unit_test(unversioned_rows_stop_the_start_until_they_are_converted),
-        cmocka_unit_test(an_old_node_that_joins_stops_no_other),
         cmocka_unit_test(a_node_rejoins_after_the_cluster_disabled_the_feature),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

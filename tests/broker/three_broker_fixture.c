@@ -493,7 +493,8 @@ void brokers_set_free_space(struct three_brokers *t, int32_t id, int64_t bytes)
 int32_t brokers_active_controller(struct three_brokers *t)
 {
     for (int32_t id = 1; id <= 3; id++) {
-        if (controller_active(brokers_get(t, id)->broker->controller)) {
+        const struct broker *broker = brokers_get(t, id)->broker;
+        if (broker != NULL && controller_active(broker->controller)) {
             return id;
         }
     }

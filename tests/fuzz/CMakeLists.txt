@@ -38,7 +38,7 @@ function(fuzz_target name)
 endfunction()
 
 fuzz_target(fuzz_request SOURCES fuzz_request.c USES wire_random_message)
-fuzz_target(fuzz_stored_rows SOURCES fuzz_stored_rows.c USES wire base)
+fuzz_target(fuzz_stored_rows SOURCES fuzz_stored_rows.c USES old_formats wire base)
 fuzz_target(fuzz_acl SOURCES fuzz_acl.c USES acl)
 fuzz_target(fuzz_batch SOURCES fuzz_batch.c USES log wire)
 fuzz_target(fuzz_mirror_text SOURCES fuzz_mirror_text.c USES wire base)

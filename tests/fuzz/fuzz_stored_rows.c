@@ -1,5 +1,6 @@
 /* Fuzzes the codec of the stored tables. The input is a byte that selects the table, a key, a line
  * break and a value. A readable row must keep its value when it is written again. */
+#include "common/old_formats/old_rows.h"
 #include "common/wire/stored_rows.h"
 #include "common/wire/string_codec.h"
 
@@ -15,7 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct wire_str input = {(const char *)data + 1, (int32_t)size - 1};
     char *text = wire_str_dup(&arena, wire_str_import(&arena, input));
     const char *key = strsep(&text, "\n");
-    struct stored_row row = stored_row_parse(table, key, text != NULL ? text : "");
+    const char *converted = old_rows_convert(&table, key, text != NULL ? text : "", &arena);
+    struct stored_row row = stored_row_parse(table, key, converted);
     void *value = arena_alloc(&arena, wire_message_size(stored_table_defs[table].schema));
     if (!stored_row_read(&row, &arena, value) || strlen(row.text) > INT16_MAX / 3) {
         return 0;

@@ -1,178 +1,122 @@
-"""A node refuses the directories and the nodes of releases before 0.12.0, and each remedy that it names works.
+"""Upgrades clusters of the releases before 0.13.0 by stopping all nodes, and refuses their running nodes.
 
-Source: "Unsupported releases" in broker/docs/operations.md.
+Source: "From an older release" in broker/docs/operations.md.
 """
+
 import os
-import re
 import tempfile
 import unittest
-from pathlib import Path
 
 import pytest
 
-from tests.support.backup_fixture import TARGET, BackupCluster
+from tests.support.backup_fixture import TARGET, TIERED, BackupCluster
 from tests.support.cluster import Cluster, wait_for
-from tests.support.software import KAFKA, THIS_BUILD, older_release
+from tests.support.software import THIS_BUILD, older_release
+from tests.support.transactional_load import TransactionalLoad
 
-pytestmark = [pytest.mark.long, pytest.mark.upgrade, pytest.mark.needs('kcat')]
-NO_CONVERSION = 'metadata.upgrade.delay.ms=86400000'
-REMEDY = 'upgrade it to 0.12.0 first'
-
-
-def obsolete_release():
-    return older_release(os.environ.get('OBSOLETE_FROM') or 'aa0217ae')
+pytestmark = [pytest.mark.long, pytest.mark.upgrade, pytest.mark.needs("kcat")]
+COMMITS = {"0.10.0": "2d7334c5", "0.11.0": "aa0217ae", "0.12.0": "c1f40e62c"}
+REFUSAL = "runs a release before 0.13.0"
 
 
-def install(node, software, *settings):
-    """Also removes the setting that this build does not know."""
-    node.software = software
-    node.settings = [*(setting for setting in node.settings if not setting.startswith('metadata.upgrade.delay.ms=')), *settings]
+def obsolete_release(release="0.12.0"):
+    """A variable such as RELEASE_0_12_0 can name a barnabasd that is already built."""
+    return older_release(os.environ.get("RELEASE_" + release.replace(".", "_")) or COMMITS[release])
 
 
-def switch(node, software, *settings):
+def switch(node, software):
     node.stop()
-    install(node, software, *settings)
+    node.software = software
     node.start()
 
 
-def files(node):
-    return {path: path.is_file() and path.read_bytes() for path in Path(node.data).rglob('*')}
-
-
-def refusal(node, software=THIS_BUILD):
-    install(node, software)
+def start_and_await_refusal(node, software):
+    node.software = software
     node.start(wait=False)
     assert node.process.wait(60) == 3, node.log()
     return node.log()
 
 
-def store_rows(cluster):
-    for topic in 'kept', 'held':
-        cluster.command('topic', 'create', topic, '1', '1')
-        cluster.kcat('-P', '-t', topic, data=b'old\n')
-    for command in 'policy set team- partitions=1..4', 'user block ann --confirm ann', 'topic delete held --confirm held':
-        cluster.command(*command.split())
+def upgrade_all(cluster):
+    for node in cluster.brokers:
+        node.kill9()
+        node.software = THIS_BUILD
+    Cluster.start(cluster)
 
 
-def check_rows(cluster):
-    assert 'team-' in cluster.command('policy', 'list')
-    assert 'ann' in cluster.command('user', 'list-blocked')
-    cluster.command('topic', 'undelete', 'held')
-    for topic in 'kept', 'held':
-        assert cluster.kcat('-C', '-t', topic, '-c', '1') == b'old\n'
+class KilledUnderTraffic(unittest.TestCase):
+    def upgrade(self, release):
+        store = {"rsm.config.storage.root": self.enterContext(tempfile.TemporaryDirectory())}
+        cluster = BackupCluster(self, 3, store, "one/", "min.insync.replicas=2", software=obsolete_release(release))
+        for line in f"topic create ledger 1 3 {TIERED}", f"topic create held 1 3 {TARGET}", "policy alter team- partitions=1..4":
+            cluster.run(line)
+        cluster.write("held", 0, "old")
+        cluster.commit("idle", "held", 0, 7)
+        held = cluster.read("held")
+        with cluster.broker(1).connect() as conn:
+            assert conn.delete_topic("held") == 0
+        load = TransactionalLoad(cluster, "ledger", 1)
+        self.addCleanup(load.close)
+        load.start()
+        load.wait_more()
+
+        upgrade_all(cluster)
+        load.wait_more()
+        load.stop_and_verify()
+        cluster.run("cluster check --wait --timeout 2m")
+        assert "team-" in cluster.run("policy list")
+        cluster.run("topic undelete held")
+        assert cluster.read("held") == held
+        assert cluster.committed("idle", "held") == 7
+        cluster.wait_backed_up("ledger")
+        cluster.run("backup restore ledger --as copy")
+        assert cluster.read("copy") == cluster.read("ledger")
+
+    def test_0_10(self):
+        self.upgrade("0.10.0")
+
+    def test_0_11(self):
+        self.upgrade("0.11.0")
+
+    def test_0_12(self):
+        self.upgrade("0.12.0")
 
 
-def rows_of_metadata_log(node):
-    return b''.join(path.read_bytes() for path in Path(node.data, '__cluster_metadata-0').glob('*.log'))
-
-
-def untouched_refusal(node):
-    before = files(node)
-    log = refusal(node)
-    assert files(node) == before
-    return log
-
-
-def convert_rows(node):
-    """Runs 0.11.0 until it has rewritten a row of the last table that store_rows() fills."""
-    switch(node, obsolete_release(), 'metadata.upgrade.delay.ms=0')
-    wait_for('the conversion', lambda: re.search(rb'-1021.{20,30}@v0:', rows_of_metadata_log(node), re.DOTALL))
-
-
-@pytest.mark.parametrize('crashes', [False, True])
-def test_an_obsolete_directory_opens_only_after_0_12(crashes):
-    cluster = Cluster(1, NO_CONVERSION, software=obsolete_release()).start()
-    node = cluster.broker(1)
-    store_rows(cluster)
-    convert_rows(node)
-    node.kill9() if crashes else node.stop()
-    assert 'last ran a release before 0.12.0. Nothing was changed; ' + REMEDY in untouched_refusal(node)
-    for software in older_release(), THIS_BUILD:
-        switch(node, software)
-    check_rows(cluster)
-
-
-def test_unversioned_rows_that_0_12_has_kept_must_be_converted():
-    cluster = Cluster(1, NO_CONVERSION, software=obsolete_release()).start()
-    node = cluster.broker(1)
-    store_rows(cluster)
-    switch(node, older_release())
-    node.stop()
-    assert 'Run 0.11.0 on all Barnabas nodes' in untouched_refusal(node)
-    convert_rows(node)
-    for software in older_release(), THIS_BUILD:
-        switch(node, software)
-    check_rows(cluster)
-
-
-def test_an_unfinished_upgrade_is_refused():
-    cluster = Cluster(2, controllers=1, software=older_release())
-    first, second = cluster.brokers
-    second.software = obsolete_release()
-    cluster.start()
-    second.stop()
+@pytest.mark.parametrize("release", COMMITS)
+def test_a_rolling_upgrade_stops_at_the_first_node(release):
+    cluster = Cluster(3, software=obsolete_release(release)).start()
+    cluster.command("topic", "create", "orders", "1", "3")
+    cluster.kcat("-P", "-t", "orders", data=b"before\n")
+    first = cluster.broker(1)
     first.stop()
-    assert 'node 2 is registered with a release before 0.12.0' in refusal(first)
-    for software in older_release(), THIS_BUILD:
-        switch(first, software)
-        switch(second, software)
+    assert REFUSAL in start_and_await_refusal(first, THIS_BUILD)
+    cluster.kcat("-P", "-t", "orders", data=b"meanwhile\n")
+    switch(first, obsolete_release(release))
+    cluster.wait_in_sync("orders", 1)
+    upgrade_all(cluster)
+    cluster.wait_in_sync("orders", 1)
+    assert cluster.kcat("-C", "-t", "orders", "-e", "-q") == b"before\nmeanwhile\n"
 
 
-def test_an_obsolete_broker_cannot_register():
-    first, second = Cluster(2, controllers=1).brokers
-    first.start()
-    assert 'UNSUPPORTED_VERSION' in refusal(second, obsolete_release())
-    first.wait_log('the broker runs a release before 0.12.0; ' + REMEDY)
-    switch(second, older_release())
+def test_a_broker_that_was_not_stopped_is_fenced():
+    controller, forgotten = Cluster(2, controllers=1, software=obsolete_release()).start().brokers
+    controller.kill9()
+    switch(controller, THIS_BUILD)
+    controller.wait_log("rejected the heartbeat of broker 2: it " + REFUSAL)
+    with controller.connect() as conn:
+        wait_for("the fencing", lambda: len(conn.call("Metadata", 12, Topics=None)["Brokers"]) == 1)
+    forgotten.stop()
+    assert "UNSUPPORTED_VERSION" in start_and_await_refusal(forgotten, obsolete_release())
+    switch(forgotten, THIS_BUILD)
 
 
 def test_an_obsolete_voter_is_reported():
     cluster = Cluster(3)
     for node in cluster.brokers:
-        node.settings += ['process.roles=controller', 'listeners=CONTROLLER://' + node.controller_address]
-    cluster.start()
-    first, second, third = cluster.brokers
-    wait_for('the first records', lambda: all(b'oldest.release' in rows_of_metadata_log(node) for node in cluster.brokers))
+        node.settings += ["process.roles=controller", "listeners=CONTROLLER://" + node.controller_address]
+    first, second, third = cluster.start().brokers
+    wait_for("the registrations", lambda: all(f"registered controller {number}" in first.log() + second.log() + third.log() for number in (1, 2, 3)))
     switch(third, obsolete_release())
     for node in first, second:
-        node.wait_log('node 3 has joined with a release before 0.12.0')
+        node.wait_log("node 3 has joined with a release before 0.13.0")
     switch(first, THIS_BUILD)
-
-
-def test_the_console_ignores_the_statistics_of_an_obsolete_broker():
-    for software, has_version in (obsolete_release(), False), (older_release(), True):
-        assert bool(Cluster(1, software=software).start().console('broker list')[0].get('version')) == has_version
-
-
-class Backup(unittest.TestCase):
-    def test_an_obsolete_backup_is_restored_only_by_0_12(self):
-        store = Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-        def start(prefix, *settings, software):
-            return BackupCluster(self, 1, {'rsm.config.storage.root': str(store)}, prefix, *settings, software=software)
-
-        def objects():
-            return {path: path.read_bytes() for path in store.glob('old/**/*') if path.is_file()}
-        source = start('old/', NO_CONVERSION, software=obsolete_release())
-        source.run('policy set team- partitions=1..4')
-        source.run('topic create orders 1 1 ' + TARGET)
-        source.write('orders', 0, 'old')
-        records = source.read('orders')
-        source.until('the backup', lambda: [row['end_offset'] for row in source.rows('backup list orders')] == [len(records)])
-        source.wait_for_checkpoint()
-        source.broker(1).stop()
-        before, restore = objects(), 'backup restore orders --source old/'
-        self.assertIn('restore it into a cluster of release 0.12.0', start('new/', software=THIS_BUILD).run(restore, 1))
-        self.assertEqual(objects(), before)
-        target = start('target/', software=older_release())
-        target.run(restore)
-        switch(target.broker(1), THIS_BUILD)
-        self.assertEqual(target.read('orders'), records)
-
-
-@pytest.mark.interop
-def test_a_directory_of_kafka_is_not_taken_for_an_obsolete_one():
-    cluster = Cluster(1, software=KAFKA).start()
-    cluster.kcat('-P', '-t', 'kept', data=b'old\n')
-    switch(cluster.broker(1), THIS_BUILD)
-    assert cluster.kcat('-C', '-t', 'kept', '-c', '1') == b'old\n'

@@ -77,7 +77,7 @@ THIS_BUILD, KAFKA = Barnabas(), Kafka()
 
 def older_release(name=None, targets=('barnabasd',)):
     """Returns the software for a barnabasd program, or for a commit, which is built in build/upgrade. The default is $UPGRADE_FROM."""
-    name = name or os.environ.get('UPGRADE_FROM') or 'c1f40e62c'
+    name = name or os.environ.get('UPGRADE_FROM') or '24054ce20'
     if os.path.isfile(name):
         return Barnabas(os.path.abspath(name))
     commit = subprocess.run(['git', 'rev-parse', '-q', '--verify', name + '^{commit}'], cwd=ROOT, stdout=subprocess.PIPE, text=True)

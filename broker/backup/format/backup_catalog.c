@@ -16,7 +16,6 @@
 #include "common/wire/messages/backup_description.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/reflection.h"
-#include "common/wire/stored_rows.h"
 
 enum {
     PAGE_ENTRIES = 10000,
@@ -53,19 +52,6 @@ struct catalog_page {
 static bool is_unreadable(enum err e)
 {
     return e == ERR_NOT_FOUND || e == ERR_CORRUPT;
-}
-
-enum err backup_check_format(const struct backup_cluster *cluster, struct err_text *text)
-{
-    LOCAL_ARENA(arena);
-    if (cluster->checkpoint_id == 0 ||
-        ARRAY_ANY(row, cluster->rows.items, cluster->rows.count,
-                  stored_text_is_unversioned(wire_str_dup(&arena, row->text)))) {
-        return ERR_FAIL(text, ERR_INVALID,
-                        "the backup has the format of a release before 0.12.0; restore it into a "
-                        "cluster of release 0.12.0, and then upgrade that cluster");
-    }
-    return ERR_NONE;
 }
 
 /* Without a point of that time, the newest description still identifies the topic. The check of the
@@ -192,10 +178,6 @@ static enum err read_cluster(struct catalog_page *page, struct object_listing *f
     if (e == ERR_NOT_FOUND && folders->count > 0) {
         report_description(page, BACKUP_MISSING, -1,
                            backup_folder(&page->location, BACKUP_OF_TOPIC, arena));
-    }
-    /* One unsupported backup must not hide the other clusters of the prefix. */
-    if (e == ERR_NONE && page->request->section != BACKUP_CLUSTERS) {
-        RETURN_IF_ERROR(backup_check_format(&page->cluster, &page->text));
     }
     if (e == ERR_NONE && page->request->section != BACKUP_CHECKPOINT) {
         return backup_rewind_cluster(page->call, &page->location, page->request->at_ms,

@@ -13,10 +13,6 @@ struct describe_backup_response;
 struct describe_backup_response_topic;
 struct remote_call;
 
-/* Returns ERR_INVALID, with the remedy in `text`, if an intact description of a cluster has a
- * format that this release cannot restore. Does not block. */
-enum err backup_check_format(const struct backup_cluster *cluster, struct err_text *text);
-
 /* Reads the description of any partition of location.topic_id, preferably the last, which knows of
  * added partitions. Returns ERR_NOT_FOUND or ERR_CORRUPT if none is intact, or a store error. */
 enum err backup_read_last_partition(const struct remote_call *call, struct backup_location location,

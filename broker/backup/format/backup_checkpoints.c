@@ -7,6 +7,7 @@
 #include "broker/backup/format/backup_checkpoints.h"
 
 #include "broker/tier/format/remote_objects.h"
+#include "common/old_formats/old_backup.h"
 #include "common/wire/reflection.h"
 
 enum { NUMBER_DIGITS = 19, CUT_EPOCHS_MAX = 16 };
@@ -238,7 +239,7 @@ enum err backup_find_checkpoint(const struct remote_call *call,
                                 struct err_text *text)
 {
     if (newest->time_ms > 0 && is_candidate(search, newest->checkpoint_id, newest->changed_ms) &&
-        check_cuts(search, newest)) {
+        (old_backup_lacks_ranges(newest) || check_cuts(search, newest))) {
         search->found = *newest;
         return ERR_NONE;
     }

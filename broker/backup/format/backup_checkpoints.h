@@ -61,7 +61,7 @@ struct backup_checkpoint_search {
 };
 
 /* Finds the newest description that meets the conditions, without a request if that is `newest`.
- */
+ * A description without ranges is the only one of its backup, and passes for any cuts. */
 enum err backup_find_checkpoint(const struct remote_call *call,
                                 const struct backup_location *location,
                                 const struct backup_cluster *newest,

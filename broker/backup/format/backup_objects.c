@@ -10,6 +10,7 @@
 #include "broker/metadata/store_lease.h"
 #include "broker/tier/format/remote_objects.h"
 #include "common/base/crc32c.h"
+#include "common/old_formats/old_backup.h"
 
 #define ARCHIVE_PREFIX  "archive-"
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
@@ -237,6 +238,9 @@ enum err backup_decode(struct slice object, const struct wire_message *type,
         wire_decode_within(type, BACKUP_VERSION, &in, description, arena,
                            BACKUP_DECODED_MAX_BYTES) == ERR_NONE &&
         wire_in_left(&in) == 0 && is_valid_description(type, description, header->partition);
+    if (is_intact && type == &wire_backup_cluster) {
+        old_backup_convert(description, arena);
+    }
     return is_intact ? ERR_NONE : ERR_CORRUPT;
 }
 

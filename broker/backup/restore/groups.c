@@ -9,6 +9,7 @@
  * a log. Without one, the groups start at the oldest record of the backup history. */
 #include "broker/backup/format/backup_checkpoints.h"
 #include "broker/backup/restore/restore_internal.h"
+#include "common/old_formats/old_backup.h"
 #include "common/wire/reflection.h"
 
 static int compare_group_ids(struct wire_str a, struct wire_str b)
@@ -76,7 +77,7 @@ static void plan_groups(struct restored_groups *out, const restored_topic *topic
         next->offset =
             MAX(next->offset, range != NULL && !next->is_outdated ? range->start_offset : 0);
         int64_t *from = &out->from_offsets[next->partition];
-        if (*from < 0 || next->offset < *from) {
+        if (!old_backup_lacks_ranges(checkpoint) && (*from < 0 || next->offset < *from)) {
             *from = next->offset;
         }
         out->items[count++] = *next;

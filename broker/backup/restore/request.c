@@ -155,8 +155,6 @@ enum err restore_read_cluster(const struct remote_call *call, const restored_top
     enum err e = backup_read(call, &source, cluster, &problems, arena, text);
     if (e != ERR_NONE) {
         *cluster = (struct backup_cluster){0};
-    } else if (backup_check_format(cluster, text) != ERR_NONE) {
-        return ERR_INVALID;
     } else if (problems.count > 0) {
         e = ERR_FAIL(text, ERR_CORRUPT, "%s", problems.items[0].message.data);
     }

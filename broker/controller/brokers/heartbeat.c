@@ -11,6 +11,7 @@
 #include "broker/controller/topics/final_uploads.h"
 #include "broker/controller/topics/restore_points.h"
 #include "broker/controller/topics/topic_purges.h"
+#include "broker/metadata/release_level.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/broker_registration_change_record.h"
@@ -526,6 +527,16 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     }
     if (broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
+        return;
+    }
+    /* The broker registered with an earlier controller, and was not stopped for the upgrade. This
+     * error makes it stop serving, and its session then expires. */
+    if (release_level_is_obsolete(broker->features, broker->feature_count)) {
+        env_warn(controller->env,
+                 "controller: rejected the heartbeat of broker %" PRId32
+                 ": it runs " RELEASE_OBSOLETE "; " RELEASE_UPGRADE_REMEDY,
+                 broker->id);
+        response->error_code = KAFKA_BROKER_ID_NOT_REGISTERED;
         return;
     }
     if (request->offline_log_dirs.count > CONTROLLER_LOG_DIRS_MAX ||

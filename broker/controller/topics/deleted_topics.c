@@ -59,24 +59,12 @@ enum {
 
 static const char retention_key[] = "deleted.topic.retention.ms";
 
-/* A Kafka broker erases held data, remote segments included. A stopped broker of an earlier release
- * does not count here: ending the holds cannot be undone once it has been upgraded. */
-static bool has_broker_that_erases_holds(const struct image *image)
-{
-    FOR_EACH_BROKER(broker, image) {
-        if (release_level_of(broker->features, broker->feature_count) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns the longest time for which any topic may stay held. A setting that this controller merely
- * lacks shortens no hold. */
+ * lacks shortens no hold. A Kafka broker erases held data, remote segments included. */
 static int64_t hold_limit_ms(const struct controller *controller)
 {
     const struct broker_settings *settings = controller->config.settings;
-    if (settings == NULL || has_broker_that_erases_holds(controller->image)) {
+    if (settings == NULL || release_level_find_kafka_broker(controller->image) >= 0) {
         return 0;
     }
     return settings_has_value(settings->values, retention_key)
@@ -306,7 +294,7 @@ static const char *explain_expiry(const struct controller *controller,
     if (expiry_ms(controller, topic, INT64_MAX) <= env_expiry_ms(controller->env)) {
         return "deleted.topic.retention.ms has passed";
     }
-    return has_broker_that_erases_holds(controller->image)
+    return release_level_find_kafka_broker(controller->image) >= 0
                ? "a broker that cannot hold topics has registered"
                : "the cluster's deleted.topic.retention.ms was lowered";
 }

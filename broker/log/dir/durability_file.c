@@ -50,7 +50,8 @@ struct durability_file durability_file_parse(const struct bytes *content)
     encode_file(&file, &expected);
     if (file.broker_epoch < 0 || expected.size != content->size ||
         memcmp(expected.data, content->data, expected.size) != 0) {
-        durability_file_reset(&file, -1);
+        /* The builds before 0.9.0 used the format of .kafka_cleanshutdown. Any other gives -1. */
+        durability_file_reset(&file, clean_shutdown_parse(content->data, content->size));
     }
     return file;
 }

@@ -159,7 +159,7 @@ data backup_cluster versions 0 flexible 0- key 20002
     topic_id uuid 0-
     partition_count int32 0-
     deleted_ms int64 0-
-  # See broker/backup/format/backup_checkpoints.h. The id is positive, and rises when the content changes.
+  # See broker/backup/format/backup_checkpoints.h. The id rises when the content changes. It is 0 in 0.10.0.
   checkpoint_id int64 0- tag 10050 0-
   changed_ms int64 0- tag 10051 0-  # The time of the first description with this id.
   ranges []range 0- tag 10052 0-  # Of the backed-up partitions, by topic id and partition.

@@ -137,7 +137,7 @@ response describe_backup_response versions 0 flexible 0- key 20005
   # Tag 10010 is retired.
   # One entry: the newest group offsets with which no application skips a record of the cuts.
   checkpoints []checkpoint 0- tag 10050 0-
-    checkpoint_id int64 0-  # For RestoreTopic. It can be BACKUP_NO_CHECKPOINT.
+    checkpoint_id int64 0-  # For RestoreTopic. BACKUP_NO_CHECKPOINT, or 0 for the offsets of 0.10.0.
     time_ms int64 0-  # When they were saved, or -1.
     group_count int32 0-
     limiting_cut int32 0-  # The index of the cut that rules out newer offsets, or -1.

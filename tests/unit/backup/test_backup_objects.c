@@ -377,23 +377,15 @@ static void pages_are_bounded_and_complete(void **state)
     assert_int_equal(seen, PARTITIONS);
 }
 
-/* Source: the descriptions of commits 2d7334c5 (0.10.0) and aa0217ae (0.11.0). */
-static void an_obsolete_format_is_refused(UNUSED void **state)
+/* Source: the descriptions of commit aa0217ae (0.11.0). */
+static void an_old_description_is_converted(UNUSED void **state)
 {
     struct backup_cluster_row row = {wire_str("policies"), wire_str("a partitions"),
                                      wire_str("1..4")};
-    const struct backup_cluster obsolete[] = {{.checkpoint_id = 0},
-                                              {.checkpoint_id = 1, .rows = {&row, 1}}};
-    FOR_EACH(cluster, obsolete, ARRAY_LENGTH(obsolete)) {
-        write_cluster(*cluster);
-        describe(BACKUP_TOPICS, KAFKA_INVALID_REQUEST, 0);
-        assert_non_null(strstr(response.error_message.data, "into a cluster of release 0.12.0"));
-        describe(BACKUP_CLUSTERS, KAFKA_NONE, 0);
-        assert_int_equal(response.clusters.count, 1);
-    }
-    row.text = wire_str("@v0:05312e2e3400");
-    write_cluster(obsolete[1]);
+    write_cluster((struct backup_cluster){.checkpoint_id = 1, .rows = {&row, 1}});
     describe(BACKUP_ROWS, KAFKA_NONE, 0);
+    assert_int_equal(response.rows.count, 1);
+    assert_true(wire_str_is(response.rows.items->text, "@v0:05312e2e3400"));
 }
 
 TEST_MAIN()
@@ -408,7 +400,7 @@ TEST_MAIN()
         TEST(the_preview_names_bad_objects),
         TEST(gaps_are_reported),
         TEST(topics_are_found_without_the_cluster_description),
-        TEST(an_obsolete_format_is_refused),
+        TEST(an_old_description_is_converted),
         TEST(a_damaged_backup_is_not_an_empty_topic),
         TEST(offsets_that_a_log_cannot_have_are_invalid),
         TEST(pages_are_bounded_and_complete),

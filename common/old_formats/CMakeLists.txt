@@ -1,0 +1,1 @@
+module(old_formats USES wire base LINKS PkgConfig::JANSSON)
