@@ -29,7 +29,7 @@ module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${b
 module(console_records FOLDERS records USES console_cluster console_protobuf regex
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::PCRE2 PkgConfig::ZLIB ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
-module(console_change_journal FOLDERS actions/change_journal USES console_engine LINKS PkgConfig::JANSSON)
+module(console_change_journal FOLDERS actions/change_journal USES console_engine old_formats LINKS PkgConfig::JANSSON)
 module(console_actions FOLDERS actions USES console_change_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_kinds FOLDERS actions/kinds actions/kinds/backup actions/kinds/connect actions/kinds/groups actions/kinds/placement
@@ -37,11 +37,11 @@ module(console_kinds FOLDERS actions/kinds actions/kinds/backup actions/kinds/co
   USES console_actions regex LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
 module(console_manifest FOLDERS manifest USES console_kinds wire LINKS PkgConfig::JANSSON PkgConfig::YAML)
 module(console_restart FOLDERS restart USES console_change_journal LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
-module(console_provision FOLDERS provision USES console_config credentials LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
+module(console_provision FOLDERS provision USES console_config credentials old_formats LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
 module(console_views FOLDERS ui/views USES console_change_journal console_records console_term)
 module(console_ui FOLDERS ui USES console_change_journal console_views)
 module(console_app FOLDERS app app/commands app/interactive app/output app/records
-  USES console_ui console_manifest console_actions console_recording console_migration console_mirror console_restart console_provision
+  USES console_ui console_manifest console_actions console_recording console_migration console_mirror console_restart console_provision old_formats
   LINKS Headers::ARCHIVE PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

@@ -5,6 +5,7 @@
 
 #define GUIDE(page, heading) "\"" heading "\" in " page
 
+#define GUIDE_SHARED_PASSWORD  GUIDE("credentials.md", "A cluster that 0.11.0 created")
 #define GUIDE_OUTDATED_DIR     GUIDE("credentials.md", "An outdated directory")
 #define GUIDE_ROTATION         GUIDE("credentials.md", "Rotation")
 #define GUIDE_TWO_COPIES       GUIDE("credentials.md", "Two copies of the directory")

@@ -250,14 +250,19 @@ static void select_catalog_topics(struct catalog *c)
     }
 }
 
+bool catalog_has_settings(const struct catalog *c)
+{
+    return c->source->default_access != BACKUP_ACCESS_UNKNOWN;
+}
+
 /* A preview needs the ACLs and blocks even if they are not restored, to tell who gains access. */
 static enum backup_section next_cluster_section(const struct catalog *c)
 {
     const bool is_needed[BACKUP_SECTIONS] = {
         [BACKUP_ACLS] = c->options.with_acls || c->source->acl_count > 0,
         [BACKUP_QUOTAS] = c->options.with_quotas,
-        [BACKUP_ROWS] = c->source->time_ms >= 0,
-        [BACKUP_DYNAMIC_DEFAULTS] = c->source->time_ms >= 0 && c->options.with_defaults,
+        [BACKUP_ROWS] = catalog_has_settings(c),
+        [BACKUP_DYNAMIC_DEFAULTS] = catalog_has_settings(c) && c->options.with_defaults,
         [BACKUP_CHECKPOINT] = !c->options.skips_groups};
     int next = FIND_INDEX(i, BACKUP_SECTIONS, i > c->request.section && is_needed[i]);
     return c->previews_restore && next >= 0 ? (enum backup_section)next : BACKUP_SECTIONS;

@@ -110,6 +110,8 @@ struct catalog {
 /* Takes the response to c->request, or NULL at first. Returns true if c->request must be sent next.
  * Otherwise the catalog is complete, unless c->error is set. */
 bool catalog_advance(struct catalog *c, const void *response);
+/* Returns true if the backup has its cluster's defaults, policies and blocked users. */
+bool catalog_has_settings(const struct catalog *c);
 /* Appends a sanitized text such as "cluster ID, described at TIME", and returns `out`. */
 char *catalog_format_cluster(const struct describe_backup_response_cluster *cluster,
                              char out[TEXT_MAX]);

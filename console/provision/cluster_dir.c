@@ -145,6 +145,12 @@ static enum err check_request(const struct preparation *p)
             p->text, ERR_INVALID,
             "the cluster has a CA of its own, so --certificates does not apply: use --renew");
     }
+    if (!after->has_own_ca && !cluster_layout_has_peer_keystores(after) && request->renews &&
+        request->certificates == NULL) {
+        return ERR_FAIL(p->text, ERR_INVALID,
+                        "the cluster uses only your certificates: give the new ones with "
+                        "--certificates, without --renew");
+    }
     return ERR_NONE;
 }
 

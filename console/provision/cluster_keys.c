@@ -58,10 +58,13 @@ static enum err read_authorities(struct preparation *p)
         RETURN_IF_ERROR(read_truststore(p, given != NULL ? given : dir->path, NODE_FILE_TRUSTSTORE,
                                         &dir->truststore));
     }
-    if (!is_new) {
+    if (dir->before.credentials.crl_number > 0) {
         RETURN_IF_ERROR(
             read_truststore(p, dir->path, NODE_FILE_PEER_TRUSTSTORE, &p->peer_truststore));
         p->old_peer_truststore = p->peer_truststore;
+    } else if (!is_new) {
+        p->old_peer_truststore = p->old_truststore;
+        p->peer_truststore = dir->truststore;
     }
     RETURN_IF_ERROR(read_own(p, NULL, NEXT_CA_KEY_FILE, &p->next_ca_key));
     return read_own(p, NULL, name_key_file(dir), &p->ca_key);
@@ -347,6 +350,9 @@ enum err cluster_keys_prepare(struct preparation *p)
         }
     }
     add_everywhere(dir, NODE_FILE_TRUSTSTORE, dir->truststore);
+    if (after->credentials.crl_number == 0) {
+        return ERR_NONE;
+    }
     add_everywhere(dir, NODE_FILE_PEER_TRUSTSTORE, p->peer_truststore);
     return prepare_crl(p);
 }

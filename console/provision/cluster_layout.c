@@ -55,7 +55,8 @@ bool cluster_layout_has_listener(const struct layout_node *node, enum layout_lis
 
 bool cluster_layout_has_peer_keystores(const struct cluster_layout *layout)
 {
-    return !layout->has_own_ca;
+    return !layout->has_own_ca && (layout->credentials.requires_certificates ||
+                                   layout->credentials.stage == ROTATION_USE_NEW);
 }
 
 const char *cluster_layout_address(const struct cluster_layout *layout,

@@ -97,8 +97,8 @@ bool cluster_layout_has_peer_keystores(const struct cluster_layout *layout);
 struct credentials_summary cluster_layout_summarize(const struct cluster_layout *layout,
                                                     struct arena *arena);
 
-/* Converts to and from the text of cluster.json. Decoding returns ERR_CORRUPT for a damaged file,
- * and ERR_UNSUPPORTED for one that an earlier release must update first. */
+/* Converts to and from the text of cluster.json. Decoding returns ERR_CORRUPT for a damaged file.
+ */
 const char *cluster_layout_encode(const struct cluster_layout *layout, struct arena *arena);
 enum err cluster_layout_decode(const char *json, struct arena *arena, struct cluster_layout *out,
                                struct err_text *text);

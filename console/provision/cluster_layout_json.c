@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "common/base/uuid.h"
+#include "common/old_formats/old_console_files.h"
 #include "console/provision/cluster_layout.h"
 #include "console/provision/host_name.h"
 
@@ -95,13 +96,7 @@ enum err cluster_layout_decode(const char *json, struct arena *arena, struct clu
     if (version > FORMAT_VERSION) {
         return ERR_FAIL(text, ERR_CORRUPT, "a later release has written it: upgrade barnabas");
     }
-    const char *upgrade = credentials_find_missing_upgrade(document);
-    if (version > 0 && upgrade != NULL) {
-        return ERR_FAIL(text, ERR_UNSUPPORTED,
-                        "a release before 0.12.0 has created this cluster: first complete "
-                        "`barnabas cluster init %s` with the console of 0.12.0",
-                        upgrade);
-    }
+    old_console_files_convert_cluster_layout(document);
     if (document == NULL ||
         json_unpack(document, "{ss si si ss ss sb so so}", "cluster_id", &out->cluster_id, "port",
                     &out->port, "next_node_id", &out->next_node_id, "initial_voters",

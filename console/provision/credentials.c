@@ -31,7 +31,10 @@ static void draw_stage_id(struct credentials *c, struct arena *arena)
 
 struct credentials credentials_create(struct arena *arena)
 {
-    struct credentials c = {.admin_mechanism = SASL_SCRAM_SHA_512, .crl_number = 1, .version = 1};
+    struct credentials c = {.admin_mechanism = SASL_SCRAM_SHA_512,
+                            .crl_number = 1,
+                            .requires_certificates = true,
+                            .version = 1};
     FOR_EACH_MUTABLE(password, c.passwords, PASSWORDS) {
         password->current = random_text_password(arena);
     }
@@ -79,6 +82,11 @@ enum err credentials_choose_kinds(struct credentials *c, const char *names, stru
         return ERR_FAIL(text, ERR_INVALID,
                         "the directory has been recovered: first finish --rotate all");
     }
+    if (!c->requires_certificates && kinds != ROTATE_ALL) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "release 0.11.0 created this cluster, and kept no list of its "
+                        "certificates: the first rotation must be --rotate all");
+    }
     if (c->stage != ROTATION_NONE && kinds != c->kinds) {
         return ERR_FAIL(text, ERR_INVALID,
                         "another rotation is in progress: finish it with --rotate %s",
@@ -91,7 +99,9 @@ enum err credentials_choose_kinds(struct credentials *c, const char *names, stru
 static void advance_password(struct password *password, enum rotation_stage stage,
                              struct arena *arena)
 {
-    if (stage == ROTATION_ACCEPT_BOTH) {
+    if (password->current == NULL) {
+        password->current = random_text_password(arena);
+    } else if (stage == ROTATION_ACCEPT_BOTH) {
         password->other = random_text_password(arena);
     } else if (stage == ROTATION_USE_NEW && password->other != NULL) {
         *password = (struct password){password->other, password->current, password->lost_hashes};
@@ -111,6 +121,7 @@ void credentials_advance(struct credentials *c, struct arena *arena)
     c->stage++;
     c->previous_version = c->version;
     c->version = ++c->crl_number;
+    c->requires_certificates |= c->stage == ROTATION_DROP_OLD;
     draw_stage_id(c, arena);
     for (int i = 0; i < PASSWORDS; i++) {
         if (c->kinds & password_rows[i].kind) {
@@ -182,7 +193,10 @@ void credentials_encode(const struct credentials *c, json_t *document)
     json_auto_t *others = json_object();
     json_auto_t *lost = json_object();
     for (int i = 0; i < PASSWORDS; i++) {
-        json_object_set_new(document, password_rows[i].key, json_string(c->passwords[i].current));
+        if (c->passwords[i].current != NULL) {
+            json_object_set_new(document, password_rows[i].key,
+                                json_string(c->passwords[i].current));
+        }
         if (c->passwords[i].other != NULL) {
             json_object_set_new(others, password_rows[i].key, json_string(c->passwords[i].other));
         }
@@ -199,9 +213,9 @@ void credentials_encode(const struct credentials *c, json_t *document)
     json_object_set_new(document, "credentials",
                         json_pack(STATE_FORMAT, "version", c->version, "crl_number", c->crl_number,
                                   "stage", (int)c->stage, "kinds", c->kinds,
-                                  "requires_certificates", true, "admin_mechanism",
-                                  sasl_mechanism_name(c->admin_mechanism), "also_accepted",
-                                  json_incref(others), "certificates", records));
+                                  "requires_certificates", c->requires_certificates,
+                                  "admin_mechanism", sasl_mechanism_name(c->admin_mechanism),
+                                  "also_accepted", json_incref(others), "certificates", records));
     json_t *state = json_object_get(document, "credentials");
     json_object_set_new(state, "stage_id", json_string(c->stage_id));
     json_object_set_new(state, "previous_version", json_integer(c->previous_version));
@@ -226,15 +240,6 @@ static bool decode_records(const json_t *records, struct arena *arena, struct cr
     return json_is_array(records);
 }
 
-const char *credentials_find_missing_upgrade(const json_t *document)
-{
-    if (json_object_get(document, password_rows[PASSWORD_METRICS].key) == NULL) {
-        return "--metrics";
-    }
-    const json_t *state = json_object_get(document, "credentials");
-    return json_is_true(json_object_get(state, "requires_certificates")) ? NULL : "--rotate all";
-}
-
 bool credentials_decode(json_t *document, struct arena *arena, struct credentials *out)
 {
     json_t *state = json_object_get(document, "credentials");
@@ -252,13 +257,11 @@ bool credentials_decode(json_t *document, struct arena *arena, struct credential
     }
     out->stage = (enum rotation_stage)stage;
     out->admin_mechanism = sasl_mechanism_of(mechanism);
-    /* Release 0.12.0 writes none of these three members. */
-    const json_t *previous = json_object_get(state, "previous_version");
-    out->previous_version =
-        (int32_t)(previous != NULL ? json_integer_value(previous) : MAX(out->version, 1) - 1);
+    out->requires_certificates = requires_certificates;
+    out->previous_version = (int32_t)json_integer_value(json_object_get(state, "previous_version"));
     const json_t *lost = json_object_get(state, "lost_hashes");
     const char *stage_id = json_string_value(json_object_get(state, "stage_id"));
-    snprintf(out->stage_id, sizeof out->stage_id, "%s", stage_id != NULL ? stage_id : "0");
+    snprintf(out->stage_id, sizeof out->stage_id, "%s", stage_id != NULL ? stage_id : "");
     for (int i = 0; i < PASSWORDS; i++) {
         const char *key = password_rows[i].key;
         out->passwords[i] = (struct password){
@@ -266,9 +269,9 @@ bool credentials_decode(json_t *document, struct arena *arena, struct credential
             arena_strdup_or_null(arena, json_string_value(json_object_get(others, key))),
             arena_strdup_or_null(arena, json_string_value(json_object_get(lost, key)))};
     }
-    return stage >= ROTATION_NONE && stage <= ROTATION_DROP_OLD && out->crl_number > 0 &&
-           out->crl_number < INT32_MAX / 2 &&
+    return stage >= ROTATION_NONE && stage <= ROTATION_DROP_OLD &&
+           out->crl_number >= (requires_certificates ? 1 : 0) && out->crl_number < INT32_MAX / 2 &&
            (out->admin_mechanism == SASL_SCRAM_SHA_256 ||
             out->admin_mechanism == SASL_SCRAM_SHA_512) &&
-           !ARRAY_ANY(password, out->passwords, PASSWORDS, password->current == NULL);
+           !ARRAY_ANY(password, out->passwords, PASSWORD_METRICS, password->current == NULL);
 }

@@ -22,7 +22,7 @@ enum rotation_kind {
 enum password_id { PASSWORD_ADMIN, PASSWORD_NODE, PASSWORD_RECOVERY, PASSWORD_METRICS, PASSWORDS };
 
 struct password {
-    const char *current;
+    const char *current; /* NULL for the metrics of a cluster that has never had that password */
     const char *other; /* the new or the old one while both are accepted, or NULL */
     /* After `cluster init --recover`: the hashes of the passwords that the hosts accepted, which
      * are unknown. They are separated by commas, and accepted until the last stage. Otherwise NULL.
@@ -50,7 +50,10 @@ struct credentials {
     enum sasl_mechanism admin_mechanism;
     enum rotation_stage stage;
     int kinds; /* of the rotation in progress */
+    /* Both are 0 in a cluster that 0.11.0 created. Its first rotation adds the revocation list in
+     * stage 1, and requires the nodes' certificates from stage 3. */
     int32_t crl_number;
+    bool requires_certificates;
     int32_t version;                           /* the crl_number at the start of the last stage */
     int32_t previous_version;                  /* as in struct credentials_summary */
     char stage_id[CREDENTIALS_STAGE_ID_BYTES]; /* as in struct credentials_summary */
@@ -87,6 +90,3 @@ void credentials_revoke(struct credentials *c);
 /* These convert to and from members of cluster.json. Decoding returns false for a damaged file. */
 void credentials_encode(const struct credentials *c, struct json_t *document);
 bool credentials_decode(struct json_t *document, struct arena *arena, struct credentials *out);
-/* Returns the options of `cluster init` with which release 0.12.0 must first update the document,
- * or NULL. */
-const char *credentials_find_missing_upgrade(const struct json_t *document);

@@ -162,8 +162,10 @@ static const char *format_node_login(const struct writer *w)
         bytes_printf(&login, "\n    " PASSWORD_HASH_OPTION LAYOUT_NODE_USER "=\"%s\"",
                      format_hashes(w, PASSWORD_NODE));
     }
-    bytes_printf(&login, "\n    " PASSWORD_HASH_RECOVERY_OPTION LAYOUT_NODE_USER "=\"%s\"",
-                 format_hashes(w, PASSWORD_RECOVERY));
+    if (w->layout->credentials.crl_number > 0) {
+        bytes_printf(&login, "\n    " PASSWORD_HASH_RECOVERY_OPTION LAYOUT_NODE_USER "=\"%s\"",
+                     format_hashes(w, PASSWORD_RECOVERY));
+    }
     return arena_printf(w->arena, "%s;", (const char *)login.data);
 }
 
@@ -188,6 +190,9 @@ static void put_node_certificates(const struct writer *w)
     if (cluster_layout_has_peer_keystores(w->layout)) {
         put_for_peers(w, "ssl.keystore.location", NODE_CONFIG_DIR "/" NODE_FILE_PEER_KEYSTORE);
     }
+    if (!w->layout->credentials.requires_certificates) {
+        return;
+    }
     put(w, "sasl.node.user", LAYOUT_NODE_USER);
     put_for_peers(w, "ssl.client.auth", "requested"); /* An administrator has no certificate. */
     put_for_peers(w, "ssl.principal.mapping.rules", "RULE:^CN=node [0-9]+$/" LAYOUT_NODE_USER "/");
@@ -195,7 +200,8 @@ static void put_node_certificates(const struct writer *w)
 
 static void put_security(const struct writer *w)
 {
-    const char *scram = "SCRAM-SHA-512,SCRAM-SHA-256";
+    bool can_rotate = w->layout->credentials.crl_number > 0;
+    const char *scram = can_rotate ? "SCRAM-SHA-512,SCRAM-SHA-256" : "SCRAM-SHA-512";
     const char *login = format_node_login(w);
     bytes_printf(w->out, "\n# Clients log in with SCRAM, and may do only what an ACL allows.\n");
     put(w, "ssl.keystore.location", NODE_CONFIG_DIR "/" NODE_FILE_KEYSTORE);
@@ -214,14 +220,17 @@ static void put_security(const struct writer *w)
         put(w, "listener.name.brokers.sasl.enabled.mechanisms", "PLAIN");
         put(w, "listener.name.brokers.plain.sasl.jaas.config", login);
     }
-    put_node_certificates(w);
+    if (can_rotate) {
+        put_node_certificates(w);
+    }
 }
 
 /* Returns false if --config has replaced the generated login. */
 static bool has_metrics_login(const struct cluster_layout *layout)
 {
     const char *protocol = cluster_layout_setting(layout, "metrics.security.protocol");
-    return (protocol == NULL || strcasecmp(protocol, "SASL_SSL") == 0) &&
+    return layout->credentials.passwords[PASSWORD_METRICS].current != NULL &&
+           (protocol == NULL || strcasecmp(protocol, "SASL_SSL") == 0) &&
            cluster_layout_setting(layout, NODE_SETTINGS_METRICS_USERS) == NULL;
 }
 
@@ -276,7 +285,9 @@ const char *node_settings_format(const struct cluster_layout *layout,
     put_network(&w);
     put_replication(&w);
     put_security(&w);
-    put_metrics(&w);
+    if (layout->credentials.passwords[PASSWORD_METRICS].current != NULL) {
+        put_metrics(&w);
+    }
     FOR_EACH(setting, layout->settings, layout->setting_count) {
         int key_size = (int)strcspn(*setting, "=");
         bytes_printf(&text, "%s%.*s = %s\n", setting == layout->settings ? "\n" : "", key_size,

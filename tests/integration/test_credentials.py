@@ -372,18 +372,37 @@ def test_a_host_dies_and_is_replaced_during_a_rotation(site, request):
     assert [site.open_ports(stolen, number) for number in (1, 2, 13)] == [set()] * 3
 
 
-def test_the_directory_of_an_obsolete_release_is_refused_untouched(site):
-    """Source: cluster.json as 0.11.0 writes it, and as 0.12.0 leaves it after --metrics and during the first rotation."""
-    site.init(1)
-    current = site.layout()
-    rotating = dict(current, credentials=dict(current['credentials'], requires_certificates=False))
-    with_metrics = {key: value for key, value in current.items() if key != 'credentials'}
-    original = {key: value for key, value in with_metrics.items() if key not in ('metrics_password', 'recovery_password')}
-    for layout, remedy in (dict(original, version=1), '--metrics'), (with_metrics, '--rotate all'), (rotating, '--rotate all'):
-        (site.root / 'prod/cluster.json').write_text(json.dumps(layout))
-        before = site.files('prod')
-        assert '`barnabas cluster init %s` with the console of 0.12.0' % remedy in site.init(2, status=1)
-        assert site.files('prod') == before
+@pytest.mark.slow
+@pytest.mark.parametrize('has_company_ca', [False, True])
+def test_a_cluster_of_0_11_gets_node_certificates(site, request, has_company_ca):
+    """Source: the members of cluster.json that 0.11.0 wrote. tests/stored checks that the generated settings are that release's."""
+    certificates = site.issue_for_hosts(1, 2, 3) if has_company_ca else ()
+    site.init(1, 2, 3, *certificates, QUICK_REFUSAL, '--config=' + ANY_DISK_USAGE, '--config=transaction.state.log.num.partitions=1')
+    layout = {key: value for key, value in site.layout().items() if key not in ('credentials', 'recovery_password', 'metrics_password')}
+    (site.root / 'prod').rename(site.root / 'later')
+    (site.root / 'prod').mkdir(0o700)
+    (site.root / 'prod/cluster.json').write_text(json.dumps(dict(layout, version=1)))
+    for name in () if has_company_ca else ('ca.pem', 'ca.key'):
+        shutil.copy(site.root / 'later' / name, site.root / 'prod')
+    site.create(*certificates, nodes=[1, 2, 3])
+    load = start_application(site, request)
+    stolen = StolenFiles(site.root / 'prod', site.folder(3))
+    assert site.log_in_as_node(None) and not (site.root / 'prod/prometheus.yml').exists()
+    assert 'must be --rotate all' in site.rotate('nodes', status=2)
+    assert 'after this cluster\'s first rotation' in site.init('--rotate', 'all', '--exec', 'true {host}', status=2)
+    for _ in range(3):
+        needs_restart = 'cluster restart' in site.rotate()
+        assert bool(site.reload(1, 2, 3)) == needs_restart
+        if needs_restart:
+            assert 'needs a restart' in site.rotate(status=1)
+            for number in 1, 2, 3:
+                assert site.nodes[number].stop() == 0
+                site.start(number)
+    assert 'is complete' in site.rotate()
+    load.stop_and_verify()
+    assert site.open_ports(stolen) == set()
+    assert not site.log_in_as_node(None)
+    assert site.open_ports(StolenFiles(site.root / 'prod', site.folder(3))) == ALL_PORTS
 
 
 @pytest.mark.interop

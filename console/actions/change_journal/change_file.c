@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/old_formats/old_console_files.h"
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 
@@ -476,6 +477,7 @@ enum err change_file_read(const char *root, const char *id, struct change_entry 
     for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
         json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
         if (o != NULL) {
+            old_console_files_convert_journal_line(o);
             read_line(r, o, &expected_rows, &planned);
             json_decref(o);
         }

@@ -3,6 +3,7 @@
  *
  * Failure modes: the directory and the nodes hold all state, so the same command continues after a
  * failure or an interruption. */
+#include "common/base/guides.h"
 #include "common/base/node_files.h"
 #include "common/base/runbooks.h"
 #include "console/app/action_runner.h"
@@ -220,9 +221,12 @@ static void print_warnings(const struct options *o, const struct cluster_dir *di
         PRINT_ERROR("warning: with fewer than three brokers or controllers, the failure of one "
                     "host can stop the cluster");
     }
-    if (o->restart.command == NULL && dir->before.cluster_id != NULL &&
-        layout->credentials.stage == dir->before.credentials.stage &&
-        layout->credentials.crl_number != dir->before.credentials.crl_number) {
+    if (!layout->credentials.requires_certificates) {
+        PRINT_ERROR("warning: every host that this cluster has ever had is a super user until "
+                    "--rotate all is complete; see " GUIDE_SHARED_PASSWORD);
+    } else if (o->restart.command == NULL && dir->before.cluster_id != NULL &&
+               layout->credentials.stage == dir->before.credentials.stage &&
+               layout->credentials.crl_number != dir->before.credentials.crl_number) {
         PRINT_ERROR("warning: each node accepts the revoked certificates until its host is set up "
                     "again; if they were stolen, see " RUNBOOK_LEAK);
     }
@@ -368,6 +372,12 @@ static enum err check_rollout(const struct init *init, struct err_text *text)
             text, ERR_INVALID,
             "--exec sets up hosts, but Kubernetes sets up the pods: omit it, and follow "
             "\"Applying a change\" in kubernetes.md for each stage");
+    }
+    if (init->dir.before.cluster_id != NULL &&
+        !init->dir.before.credentials.requires_certificates) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "--exec works only after this cluster's first rotation, which needs "
+                        "restarts: omit it, and see " GUIDE_SHARED_PASSWORD);
     }
     /* Otherwise one command too many would replace the CA again, and without the pause. */
     if (init->are_clients_ready && init->dir.before.credentials.stage == ROTATION_NONE) {

@@ -400,6 +400,11 @@ void cluster_rotation_print(const struct options *o, const struct cluster_dir *d
     printf("\n%s, stage %d of 3: %s. When every host is set up:\n",
            dir->before.credentials.stage == ROTATION_NONE ? "New rotation" : "Rotation",
            (int)c->stage, cluster_rotation_describe(c->stage));
+    bool needs_restart = !dir->before.credentials.requires_certificates &&
+                         (c->stage != ROTATION_USE_NEW || !dir->after.has_own_ca);
+    if (needs_restart) {
+        puts("  # Restart the nodes with `barnabas cluster restart`.");
+    }
     if (dir->after.has_own_ca && (c->kinds & ROTATE_CA) && c->stage != ROTATION_USE_NEW) {
         puts("  # Give ca.pem to every client and to Prometheus. `user provision NAME` updates a "
              "user's files.");
@@ -413,7 +418,7 @@ void cluster_rotation_print(const struct options *o, const struct cluster_dir *d
     printf("  barnabas cluster init --rotate %s%s --out %.*s\n", credentials_name_kinds(c, &arena),
            cluster_rotation_awaits_clients(&dir->after) ? " --confirm clients" : "", (int)path.size,
            (const char *)path.data);
-    if (!dir->after.is_on_kubernetes && c->stage != ROTATION_DROP_OLD) {
+    if (!dir->after.is_on_kubernetes && c->requires_certificates && c->stage != ROTATION_DROP_OLD) {
         puts("With --exec, that command also sets up the hosts, and runs the remaining stages.");
     }
 }

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "common/old_formats/old_console_files.h"
 #include "console/actions/change_journal/change_file.h"
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
@@ -120,16 +121,14 @@ bool copy_state_load(struct copy_state *c, const char *path, struct query *q,
 {
     json_error_t syntax;
     json_auto_t *document = json_load_file(path, 0, &syntax);
+    old_console_files_convert_copy_state(document);
     bool loaded = document != NULL && decode(c, document, q);
     if (loaded) {
         snprintf(c->path, sizeof c->path, "%s", path);
     } else if (document == NULL && syntax.line < 0) {
         err_set(error, "%s; a copy deletes its state file when it finishes", syntax.text);
     } else {
-        err_set(error,
-                "%s is not a state file of topic copy in a supported format; continue a copy with "
-                "the release that began it",
-                path);
+        err_set(error, "%s is not a state file of topic copy", path);
     }
     return loaded;
 }

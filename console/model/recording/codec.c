@@ -396,7 +396,8 @@ enum err recording_decode_partial(const uint8_t *data, size_t size, const struct
         const char *label = get_bytes(&c, &label_size);
         for (int id = 0; id < MODEL_REASON_COUNT; id++) {
             const struct health_condition *row = health_condition_of((enum model_reason_id)id);
-            if (strcmp(label, row->key) == 0) {
+            /* The releases before 0.11.0 recorded `what`. */
+            if (strcmp(label, row->key) == 0 || strcmp(label, row->what) == 0) {
                 m->since_ms[id] = since_ms;
             }
         }

@@ -36,6 +36,12 @@ static struct selection_totals sum_selection(const struct catalog *c)
 static void describe_resumption(const struct catalog *c, int64_t newest_ms, char out[TEXT_MAX])
 {
     const struct describe_backup_response_checkpoint *checkpoint = &c->checkpoint;
+    if (checkpoint->checkpoint_id == 0) {
+        text_add(out, "resume at their last saved offsets. A backup of release 0.10.0 does not "
+                      "match those with the records, so applications may skip input whose output "
+                      "was lost");
+        return;
+    }
     if (checkpoint->time_ms < 0) {
         text_add(out,
                  "start again at the first restored record, as no saved offsets are old enough");

@@ -66,15 +66,11 @@ bool restore_cluster_check(const struct catalog *c, struct err_text *text)
                         "the backup has no intact description of its cluster; create the ACLs and "
                         "quotas yourself, and omit --acls and --quotas");
     }
-    if (c->source->time_ms < 0 && (c->options.with_defaults || c->options.with_policies)) {
+    if (!catalog_has_settings(c) && (c->options.with_defaults || c->options.with_policies)) {
         return ERR_FAIL(text, false,
-                        "the backup has no intact description of its cluster; set the defaults and "
-                        "policies yourself, and omit --defaults and --policies");
-    }
-    if (c->source->time_ms >= 0 && c->source->default_access == BACKUP_ACCESS_UNKNOWN) {
-        return ERR_FAIL(text, false,
-                        "this console does not know the format of the backup; use a console of "
-                        "the same release as the brokers");
+                        "the backup has no intact description of its cluster, or release 0.10.0 "
+                        "wrote it; set the defaults and policies yourself, and omit --defaults and "
+                        "--policies");
     }
     return true;
 }

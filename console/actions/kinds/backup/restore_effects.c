@@ -44,6 +44,9 @@ static bool add_gains(const struct restore_effects *effects, struct action_plan 
     if (c->source->is_own) { /* The current rules are newer than the saved ones. */
         before = after;
         before.topic = t->name;
+    } else if (!catalog_has_settings(c) && c->source->time_ms >= 0 && c->source->acl_count == 0) {
+        /* A cluster without any ACL was open, or only its super users could use it. */
+        before.default_access = BACKUP_ACCESS_UNCHECKED;
     }
     if (c->options.with_acls) {
         after.acls[1] = c->entries;
@@ -128,6 +131,10 @@ void restore_effects_review(const struct restore_effects *effects, struct action
         PLAN_DETAIL(plan, "retention", "removes up to %s restored record%s (%s) at once",
                     TEXT_COUNT(effects->expired_offsets), text_plural(effects->expired_offsets),
                     TEXT_SIZE(effects->expired_bytes));
+    }
+    if (!catalog_has_settings(c) && c->source->time_ms >= 0) {
+        PLAN_NOTE(plan, "Release 0.10.0 wrote the backup, so it has no inherited settings and no "
+                        "blocked users.");
     }
     if (effects->widened_topic_count > 0) {
         PLAN_NOTE(plan, "More principals than in the source get access to %d topic%s; see above.",
