@@ -1,0 +1,1 @@
+"""Opens what every release has stored."""
