@@ -262,7 +262,7 @@ static void test_rows_are_not_configs(void **state)
 {
     (void)state;
     struct image *before = image_clone(image());
-    stored_table_put_text(&records, STORED_CLUSTER, "log.retention.ms", "1");
+    stored_table_put_text(&records, STORED_CLUSTER, "log.retention.ms", "x");
     stored_table_put_text(&records, STORED_CLUSTER, "", "");
     stored_table_delete(&records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
     commit();
@@ -287,7 +287,7 @@ static void test_rows_are_not_configs(void **state)
     struct image *snapshot = image_new();
     assert_int_equal(image_write(image(), load_record, snapshot), ERR_NONE);
     assert_non_null(stored_table_find(snapshot, STORED_CLUSTER, ""));
-    assert_string_equal(stored_table_find(snapshot, STORED_CLUSTER, "log.retention.ms")->text, "1");
+    assert_string_equal(stored_table_find(snapshot, STORED_CLUSTER, "log.retention.ms")->text, "x");
     assert_null(stored_table_find(snapshot, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
     image_free(snapshot);
 }

@@ -385,13 +385,14 @@ def test_a_cluster_of_0_11_gets_node_certificates(site, request, has_company_ca)
     for name in () if has_company_ca else ('ca.pem', 'ca.key'):
         shutil.copy(site.root / 'later' / name, site.root / 'prod')
     site.create(*certificates, nodes=[1, 2, 3])
-    load = start_application(site, request)
     stolen = StolenFiles(site.root / 'prod', site.folder(3))
     assert site.log_in_as_node(None) and not (site.root / 'prod/prometheus.yml').exists()
     assert 'must be --rotate all' in site.rotate('nodes', status=2)
     assert 'after this cluster\'s first rotation' in site.init('--rotate', 'all', '--exec', 'true {host}', status=2)
-    for _ in range(3):
+    for stage in 1, 2, 3:
         needs_restart = 'cluster restart' in site.rotate()
+        if stage == 1:
+            load = start_application(site, request)  # Its files now have both CAs.
         assert bool(site.reload(1, 2, 3)) == needs_restart
         if needs_restart:
             assert 'needs a restart' in site.rotate(status=1)
