@@ -1,8 +1,6 @@
 /* The version of the running program. Both strings are static. */
 #pragma once
 
-#include <stdbool.h>
-
 /* The oldest release whose running nodes can share a cluster with this one. */
 #define RELEASE_OLDEST   "0.13.0"
 #define RELEASE_OBSOLETE "a release before " RELEASE_OLDEST
@@ -13,6 +11,3 @@ const char *version_release(void);
 /* Returns the release and the commit that the program was built from, such as "0.12.0+1d3f678c".
  * If the commit is unknown, and in tests and the simulator, it is only the release. */
 const char *version_string(void);
-
-/* Returns true if `version`, which may be any text, names a release before RELEASE_OLDEST. */
-bool version_is_obsolete(const char *version);
