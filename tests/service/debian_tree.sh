@@ -71,10 +71,11 @@ as_user() {
 }
 
 # add_downloads FOLDER SUITE: lets a tree download what the host can. It gets Debian's security updates, which have clang 22,
-# and the certificate authorities that were added to the host, which a proxy may need.
+# and the certificate authorities that were added to the host, which a proxy may need. pip has its own list otherwise.
 add_downloads() {
     sed "s|/* $2 main|-security $2-security main|" "$1/etc/apt/sources.list" >"$1/etc/apt/sources.list.d/security.list" &&
-        mkdir -p "$1/usr/local/share" && cp -RL /usr/local/share/ca-certificates "$1/usr/local/share"
+        mkdir -p "$1/usr/local/share" && cp -RL /usr/local/share/ca-certificates "$1/usr/local/share" &&
+        printf '[global]\ncert = /etc/ssl/certs/ca-certificates.crt\n' >"$1/etc/pip.conf"
 }
 
 # make_workstation SUITE: sets TREE to a fresh Debian with an ordinary user, who has sudo, micromamba and a copy of the source files.

@@ -45,10 +45,9 @@ make_base() {
         buildah commit --quiet --rm "$base" "localhost/$1" >/dev/null
 }
 
-# add_python ROOT: turns a Debian tree into a stand-in for Python's image. Its pip trusts what the host does.
+# add_python ROOT: turns a Debian tree into a stand-in for Python's image.
 add_python() {
-    add_downloads "$1" bookworm && cp /etc/ssl/certs/ca-certificates.crt "$1/etc/pip.crt" &&
-        printf '[global]\ncert = /etc/pip.crt\n' >"$1/etc/pip.conf" &&
+    add_downloads "$1" bookworm && install -D -m 644 -t "$1/etc/ssl/certs" /etc/ssl/certs/ca-certificates.crt &&
         micromamba create -q -y -p "$1/opt/python" --relocate-prefix /opt/python -c conda-forge --override-channels python=3.15 pip
 }
 
