@@ -13,7 +13,7 @@ option(BARNABAS_TESTS "Build the tests (most need the broker, cmocka and librdka
 option(BARNABAS_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(BARNABAS_WERROR "Treat warnings as errors" OFF)
 option(BARNABAS_CCACHE "Compile with ccache if it is installed" ON)
-option(BARNABAS_PRECOMPILE "Precompile the most common headers, which is faster but hides missing includes" OFF)
+option(BARNABAS_PRECOMPILE "Precompile the most common headers with GCC, which is faster but hides missing includes" OFF)
 set(BARNABAS_OPTIMIZED_TARGETS "" CACHE STRING "Targets to optimize in an otherwise unoptimized build")
 set(BARNABAS_SANITIZE "" CACHE STRING "Comma-separated sanitizers to pass to -fsanitize=")
 set(BARNABAS_WITHOUT "" CACHE STRING "Libraries to leave out even if they are installed: backtrace;jose;microhttpd")

@@ -92,6 +92,10 @@ if(CMAKE_BUILD_TYPE MATCHES "Rel")
     -ffile-prefix-map=${PROJECT_BINARY_DIR}/=)
 endif()
 
+# clang refuses a precompiled header for a target with other flags.
+if(NOT CMAKE_C_COMPILER_ID STREQUAL "GNU")
+  set(BARNABAS_PRECOMPILE OFF)
+endif()
 if(BARNABAS_PRECOMPILE)
   # For a target with other flags, such as those of ncurses, gcc reads the ordinary header instead.
   set(CMAKE_PCH_WARN_INVALID OFF)
