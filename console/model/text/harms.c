@@ -274,6 +274,7 @@ static void find_roots(const struct model *m, const struct model_cause *causes, 
 
 int harms_arrange(const struct model *m, struct model_cause causes[MODEL_MAX_CAUSES], int count)
 {
+    ASSERT(count >= 0 && count <= MODEL_MAX_CAUSES);
     if (count == 0) {
         return 0;
     }
