@@ -6,7 +6,7 @@
 # Pass the program of the release build, which is much faster than a sanitizer build.
 set -uo pipefail
 SIM=${1:?usage: tests/sim/run_seeds.sh SIM_PROGRAM [FIRST_SEED COUNT [OPTION...]]}
-USUAL_EXCUSED_PERCENT=25
+USUAL_EXCUSED_PERCENT=20
 first=${2:-1}
 count=${3:-200}
 end=$((first + count))
