@@ -2,6 +2,7 @@
 
 #include <dirent.h>
 
+#include "common/base/guides.h"
 #include "common/base/ini.h"
 #include "common/base/node_files.h"
 #include "common/base/uuid.h"
@@ -130,10 +131,13 @@ static enum err read_files(const struct recovery *r, struct host_copy *host)
         : !certificates_read_crl(host->crl, r->arena, &host->revocations) ? NODE_FILE_CRL
                                                                           : NULL;
     if (missing != NULL) {
-        return ERR_FAIL(r->p->text, ERR_INVALID,
-                        "%.300s/%s is missing or damaged: copy all of " NODE_CONFIG_DIR
-                        " from the host, as root",
-                        host->path, missing);
+        bool may_be_old = host->peer_truststore == NULL && host->crl == NULL;
+        return ERR_FAIL(
+            r->p->text, ERR_INVALID,
+            "%.300s/%s is missing or damaged: copy all of " NODE_CONFIG_DIR
+            " from the host, as root%s",
+            host->path, missing,
+            may_be_old ? ". If the host has no " NODE_FILE_CRL ", see " GUIDE_SHARED_PASSWORD : "");
     }
     host->config = remove_prefix(host->config, r->arena);
     return parse_settings(r, cluster_files_path(r->p->dir, host->path, NODE_FILE_CONFIG),

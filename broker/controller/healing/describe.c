@@ -140,6 +140,7 @@ static void add_slow_followers(struct controller *controller, struct api_call *c
 static void add_evacuations(const struct controller *controller, struct api_call *call)
 {
     struct describe_self_healing_response *response = call->response;
+    /* Both are off only beside Kafka, but the console of 0.13.0 reads each field. */
     response->has_evacuations = response->has_handovers;
     ITEMS_RESERVE_EXACT(call->arena, response->evacuations,
                         stored_table_count(controller->image, STORED_EVACUATIONS));

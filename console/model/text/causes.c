@@ -59,8 +59,9 @@ static const struct {
     [SILENT] = {MODEL_REASON_FENCED, "is fenced and not responding",
                 "are fenced and not responding",
                 "check the host, the network and the broker's log"},
-    [FENCED] = {MODEL_REASON_FENCED, "is running, but fenced", "are running, but fenced",
-                "check the broker's log, and its network path to the controllers"},
+    [FENCED] =
+        {MODEL_REASON_FENCED, "is running, but fenced", "are running, but fenced",
+         "check the logs of the broker and the active controller, and the path between them"},
     [MISROUTED] = {MODEL_REASON_UNRESPONSIVE, "is not at its advertised address",
                    "are not at their advertised addresses",
                    "give each broker its own address in advertised.listeners, and check the load "
