@@ -36,6 +36,7 @@ def create_checkout(work):
     for stub in ('bin/cmake', 'tests/run.sh'):
         (work / stub).symlink_to(shutil.which('true'))
     (work / 'conf/debian_packages.sh').write_text((ROOT / 'conf/debian_packages.sh').read_text() + 'packages_need() { :; }\n')
+    (work / 'conf/toolchain.sh').write_text('toolchain_need() { :; }\n')  # The check would reject the stub of cmake.
     (work / 'build/dev/broker/barnabasd').symlink_to(BARNABASD)
     (work / 'build/dev/console/barnabas').symlink_to(BARNABAS)
 
