@@ -43,7 +43,7 @@ static void scan_batch(const struct scanned_log *scan, const uint8_t *data, size
     while (record_iterator_next(&records, &record)) {
         if (record.offset >= scan->first && record.offset < scan->end) {
             scan->is_present[record.offset] = true;
-            /* A converged replica has the latest history, whoever has written the batch. */
+            /* A converged replica has the latest history, whichever leader wrote the batch. */
             client_history_read(scan->run->history, scan->part, record.offset, record.value.data,
                                 record.value.size, INT32_MAX);
         }
