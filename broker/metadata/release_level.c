@@ -24,6 +24,21 @@ int32_t release_level_find_kafka_broker(const struct image *image)
     return -1;
 }
 
+bool release_level_is_previous(const struct image_feature_range *features, int32_t count)
+{
+    return find_level(features, count) == BARNABAS_LEVEL_0_13;
+}
+
+int32_t release_level_find_previous_broker(const struct image *image)
+{
+    FOR_EACH_BROKER(broker, image) {
+        if (release_level_is_previous(broker->features, broker->feature_count)) {
+            return broker->id;
+        }
+    }
+    return -1;
+}
+
 bool release_level_is_obsolete(const struct image_feature_range *features, int32_t count)
 {
     int level = find_level(features, count);
