@@ -3,11 +3,10 @@
  * offset -1 without an error. The response does not wait for pending writes. A large request runs
  * in slices, and reads each partition at a moment of its own.
  *
- * With require_stable (KIP-447), the response also waits until the leadership is confirmed, which
- * Kafka does not do. A transactional application that got offset 100 from a replaced coordinator,
- * after it had committed 124, would process 24 records twice. */
+ * The response waits until the leadership is confirmed (offset_confirmation.h). */
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
+#include "broker/coordinator/group/offset_confirmation.h"
 #include "broker/metadata/restores.h"
 #include "common/wire/messages/offset_fetch.h"
 
@@ -273,37 +272,6 @@ static bool open_group(struct coordinator_call *call)
     return fetch->error == KAFKA_NONE;
 }
 
-static void fail_response(void *part, enum kafka_error error)
-{
-    struct offset_fetch_response *response = part;
-    response->error_code = error;
-    response->topics.count = 0;
-}
-
-static void fail_group(void *part, enum kafka_error error)
-{
-    struct offset_fetch_response_group *group = part;
-    group->error_code = error;
-    group->topics.count = 0;
-}
-
-/* An unknown group needs the confirmation too, because a successor may have created it. */
-static void confirm_stable_read(struct coordinator_call *call)
-{
-    const struct offset_fetch_request *request = call->request;
-    struct offset_fetch_response *response = call->response;
-    struct fetch *fetch = call->state;
-    if (!request->require_stable || fetch->error != KAFKA_NONE) {
-        return;
-    }
-    if (call->api_version < 8) {
-        coordinator_call_await_leadership(call, &fetch->shard->base, fail_response, response);
-    } else {
-        coordinator_call_await_leadership(call, &fetch->shard->base, fail_group,
-                                          &response->groups.items[fetch->loop.index]);
-    }
-}
-
 static bool fetch_group(struct coordinator_call *call)
 {
     struct fetch *fetch = call->state;
@@ -320,7 +288,9 @@ static bool fetch_group(struct coordinator_call *call)
             has_more = begin_next_topic(call);
         }
     }
-    confirm_stable_read(call);
+    if (fetch->error == KAFKA_NONE) {
+        offset_confirmation_await(call, &fetch->shard->base, fetch->loop.index);
+    }
     *at = (struct group_position){0};
     return true;
 }
