@@ -138,6 +138,7 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
         .clean_since_epoch =
             record->clean_since_epoch >= 0 ? record->clean_since_epoch : record->leader_epoch,
         .creation_epoch = record->creation_epoch,
+        .birth_ms = record->birth_ms,
         .recovery = record->leader_recovery_state == 1 ? IMAGE_RECOVERING : IMAGE_RECOVERED,
         .handover = handover_of(record->handover),
         .replicas = IDS_OF(record->replicas),

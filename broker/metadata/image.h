@@ -59,6 +59,10 @@ struct image_partition {
      * topics of the same name. It is 0 if the partition was undeleted, adopted or restored, and so
      * has older records, and after a snapshot of Apache Kafka or 0.12.0, which drop it. */
     int32_t creation_epoch;
+    /* The active controller's Unix time when the partition was born: created empty, for producers.
+     * It is 0 if its records come from elsewhere (an undelete, a restore, an adoption or a mirror),
+     * and if Apache Kafka or 0.13.0 created the partition or wrote the snapshot. */
+    int64_t birth_ms;
     enum image_recovery recovery;
     enum handover_cause handover; /* The controller has asked the leader to hand over. */
     struct image_ids replicas;    /* The first replica is the preferred leader. */

@@ -104,7 +104,7 @@ bool partition_equal(const struct image_partition *a, const struct image_partiti
     return a->partition == b->partition && a->leader == b->leader &&
            a->leader_epoch == b->leader_epoch && a->partition_epoch == b->partition_epoch &&
            a->clean_since_epoch == b->clean_since_epoch && a->creation_epoch == b->creation_epoch &&
-           a->recovery == b->recovery && a->handover == b->handover &&
+           a->birth_ms == b->birth_ms && a->recovery == b->recovery && a->handover == b->handover &&
            ids_equal(a->replicas, b->replicas) && ids_equal(a->isr, b->isr) &&
            ids_equal(a->elr, b->elr) && ids_equal(a->last_known_elr, b->last_known_elr) &&
            ids_equal(a->adding, b->adding) && ids_equal(a->removing, b->removing) &&

@@ -132,6 +132,7 @@ static enum err put_partition(struct writer *w, const struct uuid *topic_id,
     record.leader_epoch = partition->leader_epoch;
     record.partition_epoch = partition->partition_epoch;
     record.creation_epoch = partition->creation_epoch;
+    record.birth_ms = partition->birth_ms;
     if (partition->clean_since_epoch != partition->leader_epoch) {
         record.clean_since_epoch = partition->clean_since_epoch;
     }

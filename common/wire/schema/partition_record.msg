@@ -16,3 +16,4 @@ metadata partition_record versions 0-2 flexible 0- key 3
   clean_since_epoch int32 0- tag 10020 0- default -1
   handover int8 0- tag 10021 0-  # an enum handover_cause
   creation_epoch int32 0- tag 10022 0-  # See image_partition.creation_epoch.
+  birth_ms int64 0- tag 10023 0-  # See image_partition.birth_ms.

@@ -52,6 +52,7 @@ static void put_rich_partition(struct record_list *list, struct uuid id)
     record.leader = 1;
     record.leader_epoch = 7;
     record.creation_epoch = 5;
+    record.birth_ms = 1'800'000'000'000;
     record.partition_epoch = 9;
     record.leader_recovery_state = 1;
 #define PUT(field, values)                                                                         \
