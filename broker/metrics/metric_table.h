@@ -300,6 +300,10 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "Handovers that this broker has aborted.")                                                   \
     X(METRIC_HANDOVER_ELECTIONS, "barnabas_handover_elections_total", "counter", "",               \
       "Handovers that an ordinary election has overtaken, or that were committed too late.")       \
+    X(METRIC_FORWARDED_BATCHES, "barnabas_forwarded_batches_total", "counter", "",                 \
+      "Batches with acks=0 that this broker has forwarded to a partition's new leader.")           \
+    X(METRIC_FORWARDED_BATCHES_DROPPED, "barnabas_forwarded_batches_dropped_total", "counter", "", \
+      "Batches with acks=0 that the new leader has rejected, or has not confirmed.")               \
     X(METRIC_LINK_DOWN, "barnabas_replication_link_down", "gauge", "peer, direction",              \
       "1 if the peer does not respond to this broker (outbound), or if its requests no longer "    \
       "arrive (inbound).")                                                                         \
