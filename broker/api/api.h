@@ -120,6 +120,7 @@ struct request_context {
     bool uses_tls;             /* The response is encrypted, so it cannot use sendfile. */
     const char *listener_name; /* The listener that received the request, such as "PLAINTEXT". */
     struct env_peer peer;
+    int64_t connected_ms; /* When the connection was accepted, in monotonic time, or 0. */
     bool is_recovery_login;
     uint64_t audit_client; /* From access_audit_new_client(), or 0 without a connection. */
     /* From the connection's ApiVersions, or NULL. A handler may read it only before it returns. */

@@ -47,6 +47,7 @@ struct coordinator_call *api_coordinator_call(struct request *request)
     call->client_id = request->header.client_id;
     call->client_host = request->context.peer.host;
     call->client_port = request->context.peer.port;
+    call->connected_ms = request->context.connected_ms;
     call->principal = request->context.principal->text;
     call->is_recovery_login = request->context.is_recovery_login;
     const struct principal_groups *groups = request->context.principal->groups;

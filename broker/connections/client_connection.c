@@ -363,6 +363,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
                                                 .listener_name = conn->listener->name,
                                                 .peer = conn->peer,
                                                 .software = &conn->counted_as.software};
+    request->context.connected_ms = conn->connected_ms;
     request->context.uses_tls = security_protocol_uses_tls(conn->listener->protocol);
     request->frame = frame;
     request->decoded = decoded_frame_take(frame, &request->arena);
@@ -683,6 +684,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     }
     struct conn *conn = MEM_NEW(struct conn, .server = listener->server, .listener = listener,
                                 .id = id, .peer = *peer, .heartbeat_broker_id = -1);
+    conn->connected_ms = env_now_ms(listener->server->env);
     list_init(&conn->requests);
     list_init(&conn->unidentified_node);
     list_init(&conn->share_sessions);

@@ -10,6 +10,7 @@ struct conn {
     struct node_listener *listener;
     env_conn id;
     struct env_peer peer;
+    int64_t connected_ms;
     /* User:ANONYMOUS until authentication replaces it. The connection holds a reference. */
     struct principal *principal;
     uint64_t audit_client;                 /* Changes with the principal. */

@@ -516,7 +516,7 @@ struct new_replicas {
     int32_t partition_count;
     int32_t replication_factor;
     int32_t leader_epoch; /* The first one of each partition. */
-    bool is_recovered;    /* The topic is adopted or restored, so lower epochs are its own. */
+    bool is_recovered;    /* The topic is adopted, restored or mirrored, so it has older records. */
 };
 /* The disk space that a restored topic needs. Other topics pass NULL. */
 struct restore_demand {
@@ -555,8 +555,8 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
  * `text` if the assignment is invalid or has no active broker. */
 bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,
                           int32_t partition, struct image_ids replicas, int32_t replication_factor,
-                          int32_t leader_epoch, struct arena *arena, struct record_list *records,
-                          struct err_text *text);
+                          int32_t leader_epoch, bool is_recovered, struct arena *arena,
+                          struct record_list *records, struct err_text *text);
 /* Adds a PartitionRecord for each partition in `placement`, numbered from `first`. */
 void add_placed_partitions(struct controller *controller, const struct uuid *topic_id,
                            int32_t first, const struct new_replicas *placement, struct arena *arena,

@@ -83,6 +83,7 @@ static bool add_partition_record(struct controller *controller, const struct uui
     record.leader = election_choose(controller, NULL, (struct image_ids){isr, isr_count});
     record.leader_epoch = leader_epoch;
     record.creation_epoch = is_recovered ? 0 : leader_epoch;
+    record.birth_ms = is_recovered ? 0 : env_timestamp_ms(controller->env);
     record.partition_epoch = 0;
     int16_t version = image_partition_record_version(controller->image);
     if (version >= PARTITION_VERSION_DIRECTORIES) {
@@ -95,15 +96,15 @@ static bool add_partition_record(struct controller *controller, const struct uui
 
 bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,
                           int32_t partition, struct image_ids replicas, int32_t replication_factor,
-                          int32_t leader_epoch, struct arena *arena, struct record_list *records,
-                          struct err_text *text)
+                          int32_t leader_epoch, bool is_recovered, struct arena *arena,
+                          struct record_list *records, struct err_text *text)
 {
     if (!manual_replicas_valid(controller->image, NULL, replicas.ids, replicas.count,
                                replication_factor, text)) {
         return false;
     }
     if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count,
-                              leader_epoch, false, arena, records)) {
+                              leader_epoch, is_recovered, arena, records)) {
         return ERR_FAIL(text, false,
                         "every broker assigned to partition %" PRId32
                         " is fenced or in controlled shutdown",
@@ -181,7 +182,8 @@ add_assigned_partitions(struct growth *growth, const struct image_topic *topic,
         int32_t count = requested->assignments.items[i].broker_ids.count;
         if (!add_manual_partition(growth->controller, &topic->id, first + i,
                                   (struct image_ids){ids, count}, factor, growth->leader_epoch,
-                                  growth->call->arena, growth->records, &growth->text)) {
+                                  requested->is_from_mirror, growth->call->arena, growth->records,
+                                  &growth->text)) {
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
     }
@@ -249,6 +251,7 @@ static enum kafka_error add_partitions(struct growth *growth,
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
     placement.leader_epoch = growth->leader_epoch;
+    placement.is_recovered = requested->is_from_mirror;
     add_placed_partitions(controller, &topic->id, first, &placement, growth->call->arena,
                           growth->records);
     return 0;

@@ -8,6 +8,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/topic_record.h"
+#include "common/wire/mirror.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 
@@ -65,6 +66,15 @@ void create_topics_reject(struct api_call *call, enum kafka_error error, const c
     }
 }
 
+/* Returns true if the topic's records come from a backup or from another cluster. */
+static bool is_recovered(const struct creation *creation)
+{
+    const struct create_topics_request_topic *requested = creation->requested;
+    return creation->is_restore ||
+           ARRAY_ANY(config, requested->configs.items, requested->configs.count,
+                     wire_str_is(config->name, MIRROR_SOURCE_SETTING));
+}
+
 static enum kafka_error assign_manually(struct creation *creation)
 {
     const struct create_topics_request_topic *requested = creation->requested;
@@ -92,8 +102,8 @@ static enum kafka_error assign_manually(struct creation *creation)
         int32_t ids_count = requested->assignments.items[at[partition] - 1].broker_ids.count;
         if (!add_manual_partition(creation->controller, &creation->id, partition,
                                   (struct image_ids){ids, ids_count}, factor,
-                                  creation->leader_epoch, creation->call->arena, creation->records,
-                                  &creation->text)) {
+                                  creation->leader_epoch, is_recovered(creation),
+                                  creation->call->arena, creation->records, &creation->text)) {
             return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
     }
@@ -124,7 +134,7 @@ static enum kafka_error assign_by_placement(struct creation *creation)
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
     placement.leader_epoch = creation->leader_epoch;
-    placement.is_recovered = creation->is_restore;
+    placement.is_recovered = is_recovered(creation);
     add_placed_partitions(controller, &creation->id, 0, &placement, creation->call->arena,
                           creation->records);
     creation->result->num_partitions = count;

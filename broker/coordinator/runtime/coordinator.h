@@ -298,6 +298,7 @@ struct coordinator_call {
     struct wire_str client_id;
     const char *client_host; /* An IP address, without Kafka's leading "/". */
     int32_t client_port;
+    int64_t connected_ms;   /* When the connection was accepted, in monotonic time, or 0. */
     const char *principal;  /* For log messages. */
     bool is_recovery_login; /* Likewise. */
     /* Set by a handler that has recorded an administrative change for an API that applications use
