@@ -9,6 +9,7 @@
 
 #include "broker/api/access.h"
 #include "broker/api/producer_sequence_guard.h"
+#include "broker/api/redirect.h"
 #include "broker/api/statistics/statistics.h"
 #include "broker/env/history_event.h"
 #include "broker/env/scheduler.h"
@@ -97,6 +98,7 @@ struct api_context {
     struct list validations;
     void (*drained)(void *ctx); /* The callback passed to api_drain(). */
     struct sequence_guard sequence_guard;
+    struct redirected_writers redirected_writers;
     struct api_statistics statistics;
     /* ListOffsets lookups whose client has disconnected. The server initializes the list. */
     struct list orphans;

@@ -12,7 +12,7 @@ struct api_leader api_leader_hint(const struct request *request, const struct uu
     }
     const struct image_topic *topic = image_topic_by_id(request->api->image, topic_id);
     if (topic != NULL && partition >= 0 && partition < topic->partition_count &&
-        !replicas_should_redirect(request->api->replicas, topic_id, partition)) {
+        !redirect_applies(request, topic_id, partition)) {
         leader.id = topic->partitions[partition]->leader;
         leader.epoch = topic->partitions[partition]->leader_epoch;
     }

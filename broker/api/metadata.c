@@ -51,7 +51,7 @@ static bool is_redirected(const struct request *request, const struct uuid *topi
                           const struct image_partition *partition)
 {
     return partition->leader == request->api->broker_id &&
-           replicas_should_redirect(request->api->replicas, topic_id, partition->partition);
+           redirect_applies(request, topic_id, partition->partition);
 }
 
 /* The result is cached, so the cache's key or may_use_cache() must cover every input. */

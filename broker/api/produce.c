@@ -1,8 +1,8 @@
 /* Produce.
  *
  * Happy path: each partition's batch is validated and appended, in request order. The response is
- * sent when every append is complete (acks=1: written locally; acks=all: below the high watermark).
- * An acks=0 request has no response, but waits like acks=1, so that later requests see its records.
+ * sent when every append is below the high watermark, also with acks=1. An acks=0 request has no
+ * response, but waits for the local write, so that later requests see its records.
  *
  * A batch that a network thread has summarized needs only a comparison with the topic's config.
  * Others are validated on the event loop up to a small budget per request, and on a worker after
@@ -13,8 +13,9 @@
  * A mirror's appends (common/wire/mirror.h) take the same path with another validation.
  *
  * Failure modes: an error affects only its partition. At the timeout, appends that are not yet
- * replicated fail with REQUEST_TIMED_OUT, and their records stay in the log. With acks=0 an error
- * closes the connection, as in Kafka, so that the producer refreshes its metadata. */
+ * replicated fail with REQUEST_TIMED_OUT, and their records stay in the log. A batch whose retry
+ * would be a duplicate waits longer (on_timeout). With acks=0 an error closes the connection, as in
+ * Kafka, so that the producer refreshes its metadata. */
 #include "broker/api/batch_validation_job.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_audit.h"
@@ -30,7 +31,7 @@
 #include "common/wire/mirror.h"
 
 enum {
-    RECHECK_MIN_MS = 10,
+    RECHECK_MS = 100,
     TAKEOVER_WAIT_MS = 200,
     /* A Produce request validates about 4 MiB of uncompressed, lz4 or snappy records on the event
      * loop, and leaves the rest to a worker thread. The budget is in the validator's CPU cost units
@@ -58,6 +59,7 @@ struct produce_part {
     struct uuid topic_id;
     uint64_t topic_key; /* The hash that identifies the topic in producer_sequence_guard.c. */
     bool waiting;
+    bool is_idempotent;
     int32_t record_count; /* From the batch header, which has left the cache at the completion. */
     struct txn_verified_partition *verified; /* NULL unless the batch is transactional. */
 };
@@ -76,6 +78,7 @@ struct produce {
     struct txn_verification verification;
     struct replica_watch pause_end;
     int64_t takeover_deadline_ms; /* 0 until await_takeover() first waits. */
+    int64_t appended_ms;          /* The time of the last append. */
     struct env_timer timeout; /* For that deadline, and after the last append for the request. */
 };
 
@@ -120,8 +123,12 @@ static void finish(struct produce *produce)
     struct request *request = produce->request;
     const struct produce_request *body = request->body;
     env_timer_cancel(request->api->env, &produce->timeout);
+    bool is_redirected = failed_on_isolated_leader(produce);
+    if (is_redirected) {
+        redirect_note_writer(request);
+    }
     if (body->acks != 0) {
-        request->close_after_response = failed_on_isolated_leader(produce);
+        request->close_after_response = is_redirected;
         if (request->header.api_version >= 10) {
             add_leader_hints(produce);
         }
@@ -227,27 +234,31 @@ static void cancel_appends(struct produce *produce, enum kafka_error error)
     produce->waiting = 0;
 }
 
-static bool all_written_locally(const struct produce *produce)
+/* As in Kafka, the timeout limits only the wait for replication, and not the leader's own write.
+ *
+ * A batch without a producer id also waits while its commit can be expected. If offsets 10 to 14
+ * timed out, they would stay in the log, and the retry would store them again as 15 to 19. A
+ * mirror's retry is recognized by its offsets. */
+static bool outlasts_timeout(const struct produce_part *part, int64_t waited_ms)
 {
-    return !ARRAY_ANY(part, produce->parts, produce->part_count,
-                      part->waiting && !replica_append_is_local_done(&part->append));
+    return !replica_append_is_local_done(&part->append) ||
+           (!part->is_idempotent && !is_from_mirror(part->in) &&
+            replica_append_may_commit(&part->append, waited_ms));
 }
 
-/* Handles the timeout of a Produce request. As in Kafka, it limits only the wait for replication.
- * It is extended while the leader's own write is pending, so that a slow disk does not make
- * producers retry. */
 static void on_timeout(struct env_timer *timer)
 {
     struct produce *produce = CONTAINER_OF(timer, struct produce, timeout);
-    const struct produce_request *body = produce->request->body;
+    struct env *env = produce->request->api->env;
     if (produce->next_part < produce->part_count) {
         replica_watch_cancel(&produce->pause_end);
         produce->pause_end.fire(&produce->pause_end);
         return;
     }
-    if (!all_written_locally(produce)) {
-        int64_t delay_ms = body->timeout_ms > RECHECK_MIN_MS ? body->timeout_ms : RECHECK_MIN_MS;
-        env_timer_after(produce->request->api->env, timer, delay_ms);
+    int64_t waited_ms = env_now_ms(env) - produce->appended_ms;
+    if (ARRAY_ANY(part, produce->parts, produce->part_count,
+                  part->waiting && outlasts_timeout(part, waited_ms))) {
+        env_timer_after(env, timer, RECHECK_MS);
         return;
     }
     cancel_appends(produce, KAFKA_REQUEST_TIMED_OUT);
@@ -406,7 +417,8 @@ static void append_validated(struct produce_part *part, struct replica *replica,
     struct produce *produce = part->produce;
     const struct produce_request *body = produce->request->body;
     struct buf *rewritten = result->rewritten;
-    int16_t acks = body->acks == 0 ? 1 : body->acks;
+    bool is_local = body->acks == 0 || (body->acks == 1 && replica_responds_early(replica));
+    int16_t acks = is_local ? 1 : -1;
     if (result->error != KAFKA_NONE) {
         part->append.error = result->error;
         part->append.message = result->message;
@@ -448,13 +460,13 @@ static void complete_next_part(struct produce *produce, const struct validation_
     struct replica_append *append = &part->append;
     struct replica *replica = result != NULL ? find_leader(part) : NULL;
     struct sequence_guard_batch batch = {0};
-    bool is_idempotent = describe_batch(part, &batch);
+    part->is_idempotent = describe_batch(part, &batch);
     enum kafka_error blocked = KAFKA_NONE;
     if (replica != NULL) {
         if (result->error == KAFKA_NONE && part->verified != NULL) {
             append->error = check_transactional(part, replica, batch.sequence);
         }
-        if (result->error == KAFKA_NONE && is_idempotent &&
+        if (result->error == KAFKA_NONE && part->is_idempotent &&
             !sequence_guard_is_empty(&api->sequence_guard, env_now_ms(api->env)) &&
             !log_has_producer(replica_log(replica), batch.key.producer_id)) {
             blocked = sequence_guard_admit(&api->sequence_guard, &batch,
@@ -470,7 +482,7 @@ static void complete_next_part(struct produce *produce, const struct validation_
             append->log_start_offset = log_start(replica_log(replica));
         }
     }
-    if (is_idempotent && blocked == KAFKA_NONE) {
+    if (part->is_idempotent && blocked == KAFKA_NONE) {
         record_result(part, &batch);
     }
     if (part->waiting) {
@@ -631,6 +643,7 @@ static void process_parts(struct produce *produce, size_t budget)
     if (produce->waiting == 0) {
         finish(produce);
     } else if (body->acks != 0) {
+        produce->appended_ms = env_now_ms(env);
         env_timer_after(env, &produce->timeout, body->timeout_ms > 0 ? body->timeout_ms : 0);
     }
 }

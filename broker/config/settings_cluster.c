@@ -168,8 +168,9 @@ const struct setting_def table_cluster[] = {
     NUMBER("replica.contact.timeout.ms", INT, "3000", 2000, INT32_MAX, "ms", IMPLEMENTED,
            OURS | UNLISTED,
            "Specifies how long a follower may send no request at all before the leader removes it "
-           "from the ISR, or gives up leadership if the ISR would become too small. If this is not "
-           "set, the largest configured replica.lag.time.max.ms, broker.session.timeout.ms or "
+           "from the ISR, or gives up leadership if the ISR would become too small. A follower "
+           "that holds up writes for this long is removed too, if the ISR can spare it. If this is "
+           "not set, the largest configured replica.lag.time.max.ms, broker.session.timeout.ms or "
            "broker.unresponsive.timeout.ms applies if it exceeds the default."),
     NUMBER("replica.fetch.backoff.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum delay before a follower fetches again after an error."),

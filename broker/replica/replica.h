@@ -58,7 +58,8 @@ struct replication_settings {
     int32_t slice_items; /* metadata.slice.max.items (default 500) */
     /* leader.recovery.timeout.ms. It has no default here: 0 disables leader recovery. */
     int32_t leader_recovery_timeout_ms;
-    /* replica.contact.timeout.ms. It has no default here: 0 disables peer_contact.c. */
+    /* replica.contact.timeout.ms. It has no default here: 0 disables peer_contact.c and
+     * slow_follower_removal.c. */
     int32_t contact_timeout_ms;
     /* True if a Fetch gets all of socket_timeout_ms, even while the leader answers probes. */
     bool is_socket_timeout_fixed;
@@ -241,7 +242,7 @@ void replicas_resign_unlisted(struct replica_manager *manager,
  * may have been replaced without knowing. */
 bool replica_is_isolated(const struct replica *replica);
 /* Returns true if the local metadata names this broker as leader but another broker may have taken
- * over. Such a partition rejects acks=all (see stale_leader_detection.c). */
+ * over. Such a partition rejects writes (see stale_leader_detection.c). */
 bool replicas_leader_is_isolated(struct replica_manager *manager, const struct uuid *topic_id,
                                  int32_t partition);
 /* Returns true if clients should be sent to look for another leader of the partition. That is the
@@ -314,7 +315,8 @@ struct replica_append {
  * epoch are overwritten in place.
  *
  * acks=0 does not wait. acks=1 waits for the local write, and for its fsync if flush.messages=1.
- * acks=-1 waits for the high watermark.
+ * acks=-1 waits for the high watermark. A client's acks=1 means -1 here, unless
+ * replica_responds_early().
  *
  * The caller sets `done` and `ctx` in `append`. The outputs are error, message (static or NULL),
  * base_offset (-1 if rejected), log_start_offset and log_append_time_ms (Unix time; -1 unless the
@@ -336,6 +338,11 @@ struct replica_append {
  * Source: KIP-98, KIP-966; Kafka's Partition.appendRecordsToLeader. */
 bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,
                     int16_t acks, struct replica_append *append);
+/* Returns true if a client's acks=1 waits only for the local write (leader/early_response.c). */
+bool replica_responds_early(const struct replica *replica);
+/* States whether a node runs the previous release. Call this between metadata updates. Returns true
+ * if that has changed. */
+bool replicas_note_previous_release(struct replica_manager *manager, bool is_running);
 /* Returns true if the topic is a mirror topic. It refuses other writers with this message. */
 bool replica_is_mirror(const struct replica *replica);
 extern const char *const replica_mirror_message;
@@ -354,6 +361,9 @@ bool replica_await_replication(struct replica *replica, struct replica_append *a
 void replica_append_cancel(struct replica_append *append);
 /* Returns true if a pending append is complete locally and waits only for followers. */
 bool replica_append_is_local_done(const struct replica_append *append);
+/* Returns true if a pending append can still expect its commit: the ISR has its minimum, and
+ * `waited_ms` is less than replica.lag.time.max.ms. */
+bool replica_append_may_commit(const struct replica_append *append, int64_t waited_ms);
 
 #define REPLICA_HIGH_WATERMARK INT64_C(-1)
 /* Deletes the records below *offset on the leader (KIP-107). If *offset is REPLICA_HIGH_WATERMARK,

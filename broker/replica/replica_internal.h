@@ -3,7 +3,7 @@
 
 #include "broker/replica/leader/disk_full_handoff.h"
 #include "broker/replica/leader/follower_tracking.h"
-#include "broker/replica/leader/full_follower_detection.h"
+#include "broker/replica/leader/follower_watch.h"
 #include "broker/replica/leader/handover.h"
 #include "broker/replica/leader/isr.h"
 #include "broker/replica/manager/set_aside_review.h"
@@ -127,9 +127,6 @@ struct replica {
     int32_t initial_epoch; /* The leader epoch when the replica was created, before its role. */
     int32_t partition_epoch;
     int32_t replica_count;
-    /* On a leader, how far beyond the high watermark its acks=1 records reach, in offsets. Another
-     * leader could lack them. */
-    int32_t acks_one_exposure;
     const int32_t *replica_ids;
     struct isr isr;
     /* The following fields are used while this broker leads the partition. */
@@ -149,8 +146,9 @@ struct replica {
     struct leader_recovery *recovery;  /* NULL unless the log is being compared with others. */
     int64_t epoch_start;
     int64_t epoch_start_ms;
+    int64_t awaited_offset; /* The end of the last append that waits for the high watermark. */
     struct followers followers;
-    struct list lag_node; /* Entry in full_followers.watched. */
+    struct list lag_node; /* Entry in follower_watch.replicas. */
     /* The fetch state, or NULL unless the role is REPLICA_FOLLOWER or REPLICA_COPYING. */
     struct following *following;
     int64_t high_watermark;
@@ -220,7 +218,7 @@ struct replica_manager {
     struct leader_recoveries recoveries;
     struct handoff handoff;
     struct handovers handovers;
-    struct full_followers full_followers;
+    struct follower_watch follower_watch;
     struct peer_contacts contacts;
     struct slow_followers slow_followers;
     struct dir_moves moves;
@@ -233,6 +231,7 @@ struct replica_manager {
     struct move_throttle moves_in;
     int64_t default_move_rate; /* self.healing.max.bytes.per.second */
     struct isolation isolation;
+    bool has_previous_release; /* See early_response.c. */
     uint64_t hung_dirs; /* See replicas_set_hung_dirs(). */
     uint64_t unreliable_dirs;
     int opening;
@@ -433,7 +432,7 @@ void replica_complete_appends(struct replica *replica);
 void replica_fail_appends(struct replica *replica, enum kafka_error error);
 /* Fails the appends that a full disk has blocked. Their records may still be written later. */
 void replica_reject_unwritten(struct replica *replica);
-/* Fails the waiting acks=all appends with NOT_LEADER_OR_FOLLOWER. */
+/* Fails the appends that wait for the high watermark with NOT_LEADER_OR_FOLLOWER. */
 void replica_reject_acks_all(struct replica *replica);
 void replica_fire_watches(struct replica *replica);
 /* read.c. The second function drops the pending lookups without completing them. */

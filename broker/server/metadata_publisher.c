@@ -22,6 +22,7 @@
 #include "broker/server/internal_topics.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/obsolete_nodes.h"
+#include "broker/server/previous_release.h"
 #include "broker/server/own_principals.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
@@ -331,6 +332,7 @@ static void finish_publication(struct publication *p, enum outcome outcome)
             link_probes_update(broker);
         }
         failure_detector_update(broker);
+        previous_release_update(broker);
         clock_check_update(broker);
         log_position_report_on_metadata(broker, &p->changes);
         broker_lifecycle_image_changed(broker);

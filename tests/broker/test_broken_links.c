@@ -22,6 +22,7 @@ static struct fixture begin(const char *setting)
 {
     struct fixture f = {.cluster = three_brokers_new(1, THREE_BROKERS)};
     brokers_create_topic(f.cluster, "t");
+    brokers_respond_early(f.cluster, "t"); /* No write waits, so only the links decide. */
     brokers_produce(f.cluster, "t", 3);
     f.leader_id = brokers_leader(f.cluster, "t");
     f.follower_id = f.leader_id % THREE_BROKERS + 1;
@@ -181,45 +182,6 @@ static void test_follower_with_large_response_stays_in_sync(void **state)
     three_brokers_free(f.cluster);
 }
 
-/* The controller removes the frozen follower in a new leader epoch. The leader then finds the other
- * follower silent, and must still know of the record that neither has. */
-static void test_new_epoch_keeps_acks_one_records(void **state)
-{
-    (void)state;
-    static const char *const defaults[] = {"broker.session.timeout.ms=9000",
-                                           "broker.unresponsive.timeout.ms=2000",
-                                           "replica.contact.timeout.ms=3000"};
-    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
-    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
-        brokers_stop(t, id);
-        for (size_t i = 0; i < sizeof defaults / sizeof defaults[0]; i++) {
-            assert_int_equal(broker_settings_set(brokers_get(t, id)->settings, defaults[i], NULL),
-                             ERR_NONE);
-        }
-        brokers_start(t, id);
-    }
-    brokers_create_topic(t, "t");
-    brokers_set_min_isr(t, "t", "2");
-    brokers_produce(t, "t", 3);
-    brokers_run(t, 2000);
-    int32_t leader_id = brokers_leader(t, "t");
-    int32_t frozen_id = leader_id % THREE_BROKERS + 1;
-    if (frozen_id == brokers_active_controller(t)) {
-        frozen_id = frozen_id % THREE_BROKERS + 1;
-    }
-    struct sim_node *leader = brokers_get(t, leader_id)->node;
-    struct sim_node *cut_off = brokers_get(t, 1 + 2 + 3 - leader_id - frozen_id)->node;
-    int32_t leader_epoch = brokers_partition(t, leader_id, "t")->leader_epoch;
-    sim_node_stall(brokers_get(t, frozen_id)->node, 60000000);
-    sim_block_port(cut_off, leader, BROKER_PORT);
-    brokers_run(t, 600); /* The waiting fetches end. */
-    assert_int_equal(brokers_produce_acks(t, leader_id, "t", 1), 0);
-    brokers_run(t, 7000);
-    assert_int_equal(brokers_partition(t, leader_id, "t")->leader, leader_id);
-    assert_int_equal(brokers_partition(t, leader_id, "t")->leader_epoch, leader_epoch + 1);
-    three_brokers_free(t);
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -228,7 +190,6 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_follower_with_large_response_stays_in_sync)),
         cmocka_unit_test(test_syncing_follower_stays_in_sync),
         cmocka_unit_test(test_probes_continue_after_denial),
-        cmocka_unit_test(test_new_epoch_keeps_acks_one_records),
         cmocka_unit_test(test_configured_lag_time_is_honoured),
         cmocka_unit_test(test_follower_without_probes_gets_lag_time),
         cmocka_unit_test(test_configured_socket_timeout_is_honoured),

@@ -19,6 +19,7 @@ enum { WAIT_MS = 20000 };
 
 static const char *const two_listeners[] = {
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
+    "log.acks.one.early.response=true",
     "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
     "controller.listener.names=CONTROLLER",
     "broker.session.timeout.ms=600000",

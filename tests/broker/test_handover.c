@@ -1,5 +1,5 @@
-/* Planned changes of leader. Apache Kafka 4.4.0 and Barnabas 0.11.0 elect at once, which loses
- * acks=1 records and fails writes that are in the log. The forced election shows that here. */
+/* Planned changes of leader. Apache Kafka 4.4.0 and Barnabas 0.11.0 elect at once, which fails
+ * writes that are in the log. The forced election shows that here. */
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
@@ -203,7 +203,7 @@ static void test_preferred_election(void **state)
     expect_handover(&m);
 }
 
-static void test_forced_election_loses_records(void **state)
+static void test_forced_election_fails_unreplicated_writes(void **state)
 {
     (void)state;
     struct move m = start("t", "2");
@@ -212,7 +212,7 @@ static void test_forced_election_loses_records(void **state)
     send_election(&m, true);
     expect_election(&m, NULL);
     read_responses(&m);
-    assert_true(stored_count(&m) < m.acknowledged);
+    assert_true(m.refused > 0 && stored_count(&m) >= m.acknowledged);
     assert_int_equal(total(&m, METRIC_HANDOVERS), 0);
     finish(&m);
 }
@@ -473,7 +473,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_preferred_election),
-        cmocka_unit_test(test_forced_election_loses_records),
+        cmocka_unit_test(test_forced_election_fails_unreplicated_writes),
         cmocka_unit_test(test_reassignment_that_removes_the_leader),
         cmocka_unit_test(test_reassignment_tries_again),
         cmocka_unit_test(test_controlled_shutdown),

@@ -56,6 +56,7 @@ static void test_removed_leader_does_not_count_towards_min_isr(void **state)
     struct three_brokers *t = three_brokers_new_with(
         1, THREE_BROKERS, (const char *const[]){"replica.lag.time.max.ms=30000", NULL});
     (void)brokers_create_topic(t, "t");
+    brokers_respond_early(t, "t");
     brokers_set_min_isr(t, "t", "2");
     brokers_produce(t, "t", 1);
     int32_t leader = brokers_leader(t, "t");

@@ -119,28 +119,9 @@ static int32_t reported_leader(struct fixture *s)
     return out->topics.items[0].partitions.items[0].leader_id;
 }
 
-/* A produce request whose timeout is shorter than the broker session gets REQUEST_TIMED_OUT. */
-static void test_produce_timeout(void **state)
-{
-    (void)state;
-    struct fixture *s = fixture_new(9);
-    isolate_leader(s, true);
-    struct produce_request *r = new_produce_request(&s->arena, -1, 100);
-    r->timeout_ms = 500;
-    const struct produce_response *out = raw_conn_call(s->conn, WIRE_PRODUCE, 9, r, &s->arena);
-    const struct produce_response_partition_response *p =
-        &out->responses.items[0].partition_responses.items[0];
-    assert_int_equal(p->error_code, KAFKA_REQUEST_TIMED_OUT);
-    assert_int_equal(p->base_offset, -1);
-    assert_int_equal(p->log_append_time_ms, -1);
-    assert_int_equal(p->log_start_offset, -1);
-    assert_int_equal(p->error_message.size, -1);
-    fixture_free(s);
-}
-
 /* A leader that is partitioned from the other brokers fails pending Produce requests and reports no
- * leader in Metadata, so that clients look elsewhere. After a while, it serves reads and acks=1
- * writes again. */
+ * leader in Metadata, so that clients look elsewhere. After a while, it serves reads again, but
+ * redirects each client that tries to write. */
 static void test_isolated_leader_redirects_clients(void **state)
 {
     (void)state;
@@ -156,14 +137,25 @@ static void test_isolated_leader_redirects_clients(void **state)
     reconnect(s);
     assert_int_equal(receive_fetch(s, send_fetch(s, 3)), KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(receive_list(s, send_list(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    brokers_run(s->cluster, 2 * SESSION_MS);
+    brokers_run(s->cluster, 3 * SESSION_MS);
     assert_int_not_equal(brokers_partition(s->cluster, s->other, "t")->leader, s->leader);
     assert_int_equal(reported_leader(s), s->leader);
     assert_int_equal(receive_fetch(s, send_fetch(s, 3)), KAFKA_NONE);
     assert_int_equal(receive_list(s, send_list(s, -1)), KAFKA_NONE);
-    assert_int_equal(receive_produce(s, send_produce(s, 1)), KAFKA_NONE);
-    assert_int_equal(receive_produce(s, send_produce(s, -1)), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    reconnect(s);
+    const struct log *log = replica_log(brokers_replica(s->cluster, s->leader, "t"));
+    for (int16_t acks = -1; acks <= 1; acks++) {
+        id = send_produce(s, acks);
+        if (acks != 0) {
+            assert_int_equal(receive_produce(s, id), KAFKA_NOT_LEADER_OR_FOLLOWER);
+        }
+        reconnect(s);
+        assert_int_equal(reported_leader(s), -1);
+        reconnect(s);
+        assert_int_equal(receive_fetch(s, send_fetch(s, 0)), KAFKA_NONE);
+        brokers_run(s->cluster, 3 * SESSION_MS);
+        assert_int_equal(reported_leader(s), s->leader);
+    }
+    assert_int_equal(log_assigned_end(log), 4);
     isolate_leader(s, false);
     brokers_await_isr(s->cluster, s->other, "t", THREE_BROKERS);
     assert_int_not_equal(brokers_leader(s->cluster, "t"), s->leader);
@@ -420,7 +412,6 @@ static void an_unconfirmed_leader_does_not_reset_an_old_consumer(void **state)
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_produce_timeout),
         cmocka_unit_test(test_isolated_leader_redirects_clients),
         cmocka_unit_test(test_sequence_gap_is_retriable),
         SLOW_TEST(cmocka_unit_test(test_paused_leader_rejects_requests)),

@@ -553,6 +553,7 @@ static void test_follower_makes_leader_recheck(void **state)
     (void)state;
     struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
     brokers_create_topic(t, "t");
+    brokers_respond_early(t, "t");
     int32_t leader = brokers_leader(t, "t");
     int32_t late = other_than(leader, 0);
     brokers_produce(t, "t", 1);

@@ -608,6 +608,7 @@ static void test_follower_lag(void **state)
     (void)state;
     struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
     brokers_create_topic(t, "a");
+    brokers_respond_early(t, "a");
     brokers_produce(t, "a", 1);
     int32_t leader = brokers_leader(t, "a");
     int32_t slow = leader % 3 + 1;

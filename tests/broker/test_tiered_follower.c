@@ -302,6 +302,7 @@ static void lost_uncommitted_segment_can_be_deleted(void **state UNUSED)
     struct cluster c = start(11, true);
     brokers_reassign(c.t, TOPIC, (int32_t[]){c.leader, c.follower}, 2);
     brokers_set_min_isr(c.t, TOPIC, "2");
+    brokers_respond_early(c.t, TOPIC);
     brokers_stop(c.t, c.follower);
     for (int i = 0; i < TIERED_SEGMENT_RECORDS + 2; i++) {
         assert_int_equal(brokers_produce_acks(c.t, c.leader, TOPIC, 1), KAFKA_NONE);

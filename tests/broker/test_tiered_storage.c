@@ -201,6 +201,7 @@ static void a_restarted_leader_with_a_full_disk_copies_its_tail_and_drains(void 
     tiered_create_topic(t, "t");
     brokers_set_topic_config(t, "t", "internal.segment.bytes", "100000");
     brokers_set_min_isr(t, "t", "2");
+    brokers_respond_early(t, "t");
     brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
     brokers_run(t, 6000);
     tiered_set_outage(t, true);
@@ -408,6 +409,7 @@ static struct txn_fixture *fill_disks_behind_transaction(bool fills_leader)
     *f = (struct txn_fixture){.cluster = t, .timeout_ms = 300000};
     brokers_set_topic_config(t, "t", "internal.segment.bytes", "100000");
     brokers_set_min_isr(t, "t", fills_leader ? "1" : "2");
+    brokers_respond_early(t, "t");
     brokers_create_topic(t, "__transaction_state");
     brokers_set_min_isr(t, "__transaction_state", "2");
     assert_int_equal(init_producer(f, -1), KAFKA_NONE);

@@ -247,6 +247,11 @@ void brokers_set_min_isr(struct three_brokers *t, const char *topic, const char 
     brokers_set_topic_config(t, topic, "min.insync.replicas", value);
 }
 
+void brokers_respond_early(struct three_brokers *t, const char *topic)
+{
+    brokers_set_topic_config(t, topic, "acks.one.early.response", "true");
+}
+
 void brokers_delete_topic(struct three_brokers *t, const char *name)
 {
     struct arena arena = {0};

@@ -39,6 +39,8 @@ void brokers_set_config(struct three_brokers *t, enum image_resource type,
 void brokers_set_topic_config(struct three_brokers *t, const char *topic, const char *name,
                               const char *value);
 void brokers_set_min_isr(struct three_brokers *t, const char *topic, const char *value);
+/* Lets acks=1 return before the followers have the record, so that a test can get ahead of them. */
+void brokers_respond_early(struct three_brokers *t, const char *topic);
 void brokers_delete_topic(struct three_brokers *t, const char *name);
 /* Produces `count` records to the leader, one at a time with acks=all. Each must succeed. */
 void brokers_produce(struct three_brokers *t, const char *topic, int count);

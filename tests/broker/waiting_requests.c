@@ -110,6 +110,7 @@ static void produce_with_mixed_acks(struct populated_broker *b,
 {
     struct three_brokers *cluster = three_brokers_new(1, THREE_BROKERS);
     brokers_create_topic(cluster, "t");
+    brokers_respond_early(cluster, "t");
     brokers_produce(cluster, "t", 1);
     int32_t leader_id = brokers_leader(cluster, "t");
     struct one_broker *leader = brokers_get(cluster, leader_id);

@@ -39,6 +39,11 @@ enum {
 enum { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
 
 #define TOPIC_SETTING_TABLE(X, NO_FIELD)                                                           \
+    X(BOOL, acks_one_early_response, "acks.one.early.response", "false", ANY_VALUE,                \
+      FLAGS(SETTING_BARNABAS_ONLY | SETTING_UNLISTED), SYNONYMS("log.acks.one.early.response"),    \
+      DOC("Controls whether a write with acks=1 is acknowledged as soon as the leader has it, as " \
+          "in Apache Kafka. A failover can then lose it. If this is false, acks=1 is answered as " \
+          "acks=all is."))                                                                         \
     X(LIST, cleanup_policy, "cleanup.policy", "delete", CHOICES("compact|delete"),                 \
       SYNONYMS("log.cleanup.policy"), IF_UNREADABLE(""),                                           \
       DOC("The policy for removing old records: 'delete' discards segments by age or size, and "   \
@@ -142,7 +147,7 @@ enum { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
     X(INT, min_insync_replicas, "min.insync.replicas", "1", RANGE(1, INT32_MAX, ""),               \
       SYNONYMS("min.insync.replicas"),                                                             \
       DOC("The minimum number of in-sync replicas that a partition must have to accept a write "   \
-          "with acks=all."))                                                                       \
+          "with acks=1 or acks=all."))                                                             \
     NO_FIELD(STRING, "mirror.source", NULL, ANY_VALUE,                                             \
              FLAGS(SETTING_BARNABAS_ONLY | SETTING_UNLISTED),                                      \
              DOC("The cluster and the topic that `barnabas mirror run` copies to this topic. The " \

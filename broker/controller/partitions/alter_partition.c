@@ -162,7 +162,7 @@ static bool can_take_over(const struct isr_update *isr_update,
 }
 
 /* Returns the best of the first `offered_count` members of an ISR that the leader has left. The
- * others may lack acks=1 records or free space, which only the leader knows. check_proposal() has
+ * others may lack acks=0 records or free space, which only the leader knows. check_proposal() has
  * accepted the first member. */
 static int32_t choose_successor(const struct isr_update *isr_update,
                                 const struct image_partition *current, struct image_ids isr,

@@ -97,14 +97,6 @@ static bool expects_retries(const struct replica *replica)
            env_now_ms(replica->manager->env) - replica->epoch_start_ms < RETRIES_MS;
 }
 
-/* Returns true if the controller is about to decide on a successor, which would lack new acks=1
- * records. This is brief even if the controller is unreachable. */
-static bool is_moving_leader(const struct replica *replica)
-{
-    return replica->isr.change == ISR_MOVING_LEADER &&
-           env_now_ms(replica->manager->env) < replica->manager->contacts.moving_until_ms;
-}
-
 static struct log_append_result append_to_log(struct replica *replica, struct buf *buf,
                                               size_t offset, size_t size,
                                               const struct replica_append *append)
@@ -134,7 +126,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     if (append->from_mirror != replica_is_mirror(replica)) {
         return reject_append(append, MIRROR_ERROR_WRONG_KIND, wrong_kind_message(append));
     }
-    if ((acks == -1 && replica_is_isolated(replica)) || (acks == 1 && is_moving_leader(replica))) {
+    if (replica_is_isolated(replica)) {
         return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
     }
     if (acks == -1 && replica->isr.count < replica_min_isr(replica)) {
@@ -163,11 +155,10 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
         return true;
     }
     append->wait_offset = result.last_offset + 1;
-    int64_t exposure = append->wait_offset - replica->high_watermark;
-    if (acks == 1 && exposure > replica->acks_one_exposure) {
-        replica->acks_one_exposure = exposure < INT32_MAX ? (int32_t)exposure : INT32_MAX;
-    }
     append->wait_high_watermark = acks == -1;
+    if (acks == -1) {
+        replica->awaited_offset = log_assigned_end(replica->log);
+    }
     delay_append(replica, append);
     if (result.duplicate) {
         /* The producer retried a batch that is already in the log, so nothing new is written.
@@ -241,6 +232,13 @@ void replica_append_cancel(struct replica_append *append)
 bool replica_append_is_local_done(const struct replica_append *append)
 {
     return append->wait_offset <= replica_local_end(append->replica);
+}
+
+bool replica_append_may_commit(const struct replica_append *append, int64_t waited_ms)
+{
+    const struct replica *replica = append->replica;
+    return replica->isr.count >= replica_min_isr(replica) &&
+           waited_ms < replica->manager->config.replication.lag_time_max_ms;
 }
 
 static bool is_unwritten(const struct replica_append *append)

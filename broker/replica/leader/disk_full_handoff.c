@@ -42,7 +42,7 @@ static bool is_ready_for_handoff(const struct replica *replica)
 }
 
 /* Returns true if follower `id` can take over as leader without losing records. It must have the
- * whole log, because a lagging ISR member may lack acks=1 records. */
+ * whole log, because a lagging ISR member may lack acks=0 records. */
 static bool could_lead(const struct replica *replica, int32_t id)
 {
     const struct follower *follower = followers_find(replica, id);

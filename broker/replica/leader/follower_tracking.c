@@ -22,6 +22,7 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
                              .target_ms = long_ago_ms,
                              .last_caught_up_ms = isr_has(replica, id) ? now : long_ago_ms,
                              .behind_since_ms = -1,
+                             .slow_removal_ms = -1,
                              .broker_epoch = EPOCH_UNSEEN};
 }
 
@@ -66,12 +67,20 @@ void replica_detach_session(struct replica *replica, const struct session_clock 
     }
 }
 
+int64_t follower_lag_ms(const struct replica *replica, const struct follower *follower)
+{
+    return follower->behind_since_ms >= 0
+               ? env_now_ms(replica->manager->env) - follower->behind_since_ms
+               : 0;
+}
+
 static void note_if_slow(const struct replica *replica, const struct follower *follower)
 {
-    int64_t now_ms = env_now_ms(replica->manager->env);
-    int64_t lag_ms = follower->behind_since_ms >= 0 ? now_ms - follower->behind_since_ms : 0;
-    if (lag_ms >= SLOW_FOLLOWER_LAG_MS && isr_has(replica, follower->id)) {
-        slow_followers_note(&replica->manager->slow_followers, follower->id, lag_ms, now_ms);
+    int64_t lag_ms = follower_lag_ms(replica, follower);
+    bool was_removed = follower->is_on_probation && follower->probation_ms > 0;
+    if (lag_ms >= SLOW_FOLLOWER_LAG_MS && (was_removed || isr_has(replica, follower->id))) {
+        slow_followers_note(&replica->manager->slow_followers, follower->id, lag_ms,
+                            env_now_ms(replica->manager->env));
     }
 }
 
@@ -191,19 +200,21 @@ bool follower_is_eligible(const struct replica *replica, const struct follower *
            follower->fault == FOLLOWER_NO_FAULT && has_online_dir(replica, broker);
 }
 
+/* The high watermark also waits for a caught-up follower that is not in the ISR yet. Otherwise, on
+ * a busy partition, the follower might never reach the high watermark and so never join the ISR. */
+bool follower_limits_high_watermark(const struct replica *replica, const struct follower *follower)
+{
+    return isr_maximal_has(replica, follower->id) ||
+           (follower_caught_up(replica, follower) && follower_is_eligible(replica, follower) &&
+            !follower->is_on_probation && !handover_is_running(replica->handover));
+}
+
 int64_t followers_min_end(const struct replica *replica)
 {
     ASSERT(replica->role == REPLICA_LEADER);
     int64_t end = replica_local_end(replica);
     FOR_EACH_ITEM(follower, replica->followers) {
-        /* The high watermark also waits for a caught-up follower that is not in the ISR yet.
-         * Otherwise, on a busy partition, the follower might never reach the high watermark and so
-         * never join the ISR. */
-        bool counts =
-            isr_maximal_has(replica, follower->id) ||
-            (follower_caught_up(replica, follower) && follower_is_eligible(replica, follower) &&
-             !handover_is_running(replica->handover));
-        if (counts && follower->end < end) {
+        if (follower->end < end && follower_limits_high_watermark(replica, follower)) {
             end = follower->end;
         }
     }
@@ -227,8 +238,6 @@ bool replica_advance_high_watermark(struct replica *replica)
     if (end <= replica->high_watermark) {
         return false;
     }
-    int64_t exposure = replica->high_watermark + replica->acks_one_exposure - end;
-    replica->acks_one_exposure = exposure > 0 ? (int32_t)exposure : 0;
     replica->high_watermark = end;
     replica_mark_changed(replica);
     log_set_high_watermark(replica->log, end);

@@ -34,13 +34,18 @@ struct follower {
     int64_t target_offset;
     int64_t target_ms;
     int64_t last_caught_up_ms;
-    /* For statistics: the later of last_caught_up_ms and the time at which the log grew beyond
-     * `end`. -1 while the follower is at the log end offset. */
+    /* The later of last_caught_up_ms and the time at which the log grew beyond `end`.
+     * -1 while the follower is at the log end offset. */
     int64_t behind_since_ms;
     int64_t broker_epoch;
     enum follower_fault fault;
     bool has_free_space;   /* As reported to the running search in disk_full_handoff.c. */
     int64_t disk_full_end; /* The value of `end` when the full disk was detected. */
+    /* These four belong to slow_follower_removal.c. */
+    bool is_on_probation;    /* It may not join the ISR. */
+    int64_t probation_ms;    /* How long it must keep up, from last_slow_ms on. */
+    int64_t last_slow_ms;    /* When it last lagged by replica.contact.timeout.ms. */
+    int64_t slow_removal_ms; /* When it was last removed for holding up writes, or -1. */
     /* The time of the latest request in the follower's fetch session. It keeps the follower in the
      * ISR of an idle partition, which incremental fetches omit. NULL unless the follower is at the
      * log end offset. */
@@ -63,6 +68,10 @@ struct follower *followers_find(const struct replica *replica, int32_t id);
 /* Returns the upper bound for the high watermark: the smallest end offset among the ISR and the
  * followers that are about to join it. */
 int64_t followers_min_end(const struct replica *replica);
+/* Returns true if the follower is one of those. */
+bool follower_limits_high_watermark(const struct replica *replica, const struct follower *follower);
+/* Returns how long the follower has lacked records, or 0 if it is at the log end offset. */
+int64_t follower_lag_ms(const struct replica *replica, const struct follower *follower);
 /* Returns true if the follower has not caught up for replica.lag.time.max.ms. */
 bool follower_lags(const struct replica *replica, const struct follower *follower);
 /* Returns true if the follower neither lags nor has a fault. */

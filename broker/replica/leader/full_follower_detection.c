@@ -17,11 +17,11 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_log_dirs.h"
 
-enum { CHECK_INTERVAL_MS = 1000, STALLED_MS = 1000 };
+enum { STALLED_MS = 1000 };
 
 /* The DescribeLogDirs request to one broker. */
 struct space_query {
-    struct list node; /* Entry in full_followers.queries. */
+    struct list node; /* Entry in follower_watch.space_queries. */
     struct replica_manager *manager;
     struct rpc_call call;
     struct describe_log_dirs_request request;
@@ -67,7 +67,6 @@ static void apply_free_space(struct replica *replica, struct follower *follower,
     } else if (dir->usable_bytes == 0 && is_behind_in_isr(replica, follower)) {
         follower->fault = FOLLOWER_DISK_FULL;
         follower->disk_full_end = follower->end;
-        full_followers_watch(replica);
     } else if (is_full(follower) && follower->end != follower->disk_full_end &&
                dir->usable_bytes >= (is_needed ? 1 : spare_bytes(dir->total_bytes))) {
         follower->fault = FOLLOWER_NO_FAULT;
@@ -104,7 +103,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         }
     }
     int logged = 0;
-    LIST_FOREACH_ENTRY(replica, &query->manager->full_followers.watched, struct replica, lag_node) {
+    struct list *watched = &query->manager->follower_watch.replicas;
+    LIST_FOREACH_ENTRY(replica, watched, struct replica, lag_node) {
         struct follower *follower = followers_find(replica, call->broker_id);
         if (follower != NULL && is_full(follower) && rejected) {
             follower->fault = FOLLOWER_NO_FAULT; /* The leader can no longer learn of free space. */
@@ -117,7 +117,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
 
 static struct space_query *find_or_add_query(struct replica_manager *manager, int32_t broker_id)
 {
-    LIST_FOREACH_ENTRY(query, &manager->full_followers.queries, struct space_query, node) {
+    LIST_FOREACH_ENTRY(query, &manager->follower_watch.space_queries, struct space_query, node) {
         if (query->call.broker_id == broker_id) {
             return query;
         }
@@ -126,13 +126,11 @@ static struct space_query *find_or_add_query(struct replica_manager *manager, in
     query->manager = manager;
     query->call = free_space_call(broker_id, &query->request, on_response);
     list_init(&query->node);
-    list_push(&manager->full_followers.queries, &query->node);
+    list_push(&manager->follower_watch.space_queries, &query->node);
     return query;
 }
 
-/* Adds the partition to the queries for its stalled followers. Returns false if no follower needs
- * to be checked again. */
-static bool query_stalled_followers(struct replica *replica)
+bool full_followers_check(struct replica *replica)
 {
     int64_t now_ms = env_now_ms(replica->manager->env);
     bool keep_watching = false;
@@ -153,50 +151,20 @@ static bool query_stalled_followers(struct replica *replica)
     return keep_watching;
 }
 
-static void on_timer(struct env_timer *timer)
+void full_followers_send_queries(struct replica_manager *manager)
 {
-    struct replica_manager *manager =
-        CONTAINER_OF(timer, struct replica_manager, full_followers.timer);
-    LIST_FOREACH(node, &manager->full_followers.watched) {
-        if (!query_stalled_followers(CONTAINER_OF(node, struct replica, lag_node))) {
-            list_remove(node);
-        }
-    }
-    LIST_FOREACH_ENTRY(query, &manager->full_followers.queries, struct space_query, node) {
+    LIST_FOREACH_ENTRY(query, &manager->follower_watch.space_queries, struct space_query, node) {
         if (!query->sent) {
             query->sent = true;
             query->request.topics.count = (int32_t)query->topic_count;
             replicas_send(manager, &query->call);
         }
     }
-    if (!list_empty(&manager->full_followers.watched)) {
-        env_timer_after(manager->env, timer, CHECK_INTERVAL_MS);
-    }
 }
 
-void full_followers_watch(struct replica *replica)
+void full_followers_cancel_queries(struct replica_manager *manager)
 {
-    struct replica_manager *manager = replica->manager;
-    if (!list_empty(&replica->lag_node) || manager->config.rpc == NULL) {
-        return;
-    }
-    list_push(&manager->full_followers.watched, &replica->lag_node);
-    if (!env_timer_armed(&manager->full_followers.timer)) {
-        env_timer_after(manager->env, &manager->full_followers.timer, CHECK_INTERVAL_MS);
-    }
-}
-
-void full_followers_init(struct replica_manager *manager)
-{
-    list_init(&manager->full_followers.watched);
-    list_init(&manager->full_followers.queries);
-    manager->full_followers.timer.fire = on_timer;
-}
-
-void full_followers_stop(struct replica_manager *manager)
-{
-    env_timer_cancel(manager->env, &manager->full_followers.timer);
-    LIST_FOREACH_ENTRY(query, &manager->full_followers.queries, struct space_query, node) {
+    LIST_FOREACH_ENTRY(query, &manager->follower_watch.space_queries, struct space_query, node) {
         rpc_cancel(&query->call);
         query_free(query);
     }

@@ -144,12 +144,9 @@ static bool is_candidate(const struct handover *handover, int32_t id)
     return handover->cause == HANDOVER_SHUTDOWN || id == handover->replica->replica_ids[0];
 }
 
-static int64_t lag_ms_of(const struct follower *follower, int64_t now_ms)
+static int64_t lag_ms_of(const struct replica *replica, const struct follower *follower)
 {
-    if (follower->fault != FOLLOWER_NO_FAULT) {
-        return INT64_MAX;
-    }
-    return follower->behind_since_ms >= 0 ? now_ms - follower->behind_since_ms : 0;
+    return follower->fault != FOLLOWER_NO_FAULT ? INT64_MAX : follower_lag_ms(replica, follower);
 }
 
 static struct handover_verdict judge(const struct handover *handover)
@@ -179,7 +176,7 @@ static struct handover_verdict judge(const struct handover *handover)
                 (struct handover_follower){.id = follower->id,
                                            .is_candidate = is_candidate(handover, follower->id),
                                            .has_target = follower->end >= target,
-                                           .lag_ms = lag_ms_of(follower, now_ms)};
+                                           .lag_ms = lag_ms_of(replica, follower)};
         }
     }
     return handover_judge(&facts);
@@ -216,8 +213,8 @@ static void take_step(struct handover *handover, struct list *released)
  *
  * An error response does not prove that. Suppose that the leader says "ready" at offset 4, times
  * out, and sends the request again. If it resumed after an error for the second copy and
- * acknowledged offset 4 with acks=1, the delayed first copy could still elect a successor without
- * that record. */
+ * appended offset 4, the delayed first copy could still elect a successor. That would lose an
+ * acks=0 record, and fail a write that may be in the successor's log. */
 static bool is_answer_fenced(const struct handover *handover)
 {
     return handover->answered_epoch >= 0 &&
@@ -344,7 +341,7 @@ void handover_report(struct replica *replica, const struct image_partition *part
     bool warns = is_late && logger_limit_is_first(&manager->handovers.late_warning, now_ms,
                                                   LATE_WARNING_INTERVAL_MS);
     replica_log_line(replica, warns ? LOGGER_WARN : LOGGER_INFO,
-                     "%s-%d: the leader changed by an ordinary election, so acks=1 records may be "
+                     "%s-%d: the leader changed by an ordinary election, so acks=0 records may be "
                      "lost and retried ones duplicated: %s",
                      replica->topic, replica->key.partition,
                      is_late ? "the controller's decision arrived after this broker had resumed; "

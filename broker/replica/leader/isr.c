@@ -56,6 +56,9 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
     drop_change(&replica->isr);
     replica->isr.count = count;
     replica->isr.is_confirmed = false;
+    if (replica->isr.awaits_upgraded_node && count >= replica_min_isr(replica)) {
+        replica->isr.awaits_upgraded_node = false;
+    }
     replica_mark_changed(replica);
 }
 
@@ -87,6 +90,9 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
     }
     if (handover_is_running(replica->handover)) {
         return; /* The handover may have just removed this follower for being slow. */
+    }
+    if (follower->is_on_probation) {
+        return; /* See slow_follower_removal.c. */
     }
     if (compaction_allows_copy(replica, follower)) {
         return; /* The follower is about to discard its log. */

@@ -30,6 +30,7 @@ struct isr {
      * AlterPartition request. The ISR change is not resent meanwhile. */
     bool awaits_metadata;
     bool is_confirmed; /* isr_maybe_confirm has dealt with this partition epoch. */
+    bool awaits_upgraded_node; /* See early_response.c. */
     /* The sequence number of the in-flight AlterPartition request that carries this change, or
      * 0. */
     uint64_t round;

@@ -575,7 +575,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     leader_recoveries_init(manager);
     handoff_init(manager);
     list_init(&manager->handovers.queue);
-    full_followers_init(manager);
+    follower_watch_init(manager);
     list_init(&manager->repairs.waiting);
     dir_moves_init(manager);
     stale_leader_init(manager);
@@ -610,7 +610,7 @@ static void stop_background_work(struct replica_manager *manager)
     leader_recoveries_stop(manager);
     set_aside_review_stop(manager);
     handoff_stop(manager);
-    full_followers_stop(manager);
+    follower_watch_stop(manager);
     peer_contacts_stop(manager);
     dir_moves_stop(manager);
 }

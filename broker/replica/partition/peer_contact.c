@@ -9,7 +9,7 @@
  * - A probe is answered while a Fetch is overdue: the fetcher replaces its half-open connection.
  * - A follower is silent for replica.contact.timeout.ms: the leader removes it from each ISR that
  *   keeps min.insync.replicas members. For the other partitions it asks the controller to move
- *   leadership, unless that would lose acks=1 records.
+ *   leadership.
  * - A leader does not respond: the follower says so in its heartbeats, and keeps probing. The
  *   controller decides on moves with these reports (broker/controller/brokers/reachability.c).
  * - A link fails repeatedly: the follower rejoins an ISR that does not need it only after
@@ -41,7 +41,6 @@ enum {
     MOVE_RETRY_MS = 500,
     QUICK_MOVE_RETRIES_MS = 3000,
     SLOW_MOVE_RETRY_MS = 2500,
-    MOVE_WAIT_MS = 1000,
     /* A link is unstable if it fails again within this many times replica.lag.time.max.ms. */
     UNSTABLE_LAG_TIMES = 10
 };
@@ -292,7 +291,7 @@ static bool update_follower(struct replica *replica, struct follower *follower)
     return is_unreachable;
 }
 
-/* Returns true if acks=all writes wait for unreachable followers that the ISR cannot spare. */
+/* Returns true if writes wait for unreachable followers that the ISR cannot spare. */
 static bool needs_another_leader(const struct replica *replica)
 {
     int32_t reachable = replica->isr.count;
@@ -314,10 +313,8 @@ static void review_partition(struct replica *replica)
     }
     contacts->must_review = true;
     isr_maybe_shrink(replica, &contacts->shrinks_logged);
-    if (contacts->may_move && replica->isr.change == ISR_STEADY && needs_another_leader(replica) &&
-        replica->acks_one_exposure == 0) {
+    if (contacts->may_move && replica->isr.change == ISR_STEADY && needs_another_leader(replica)) {
         isr_propose_unchanged(replica, ISR_MOVING_LEADER);
-        contacts->moving_until_ms = env_now_ms(replica->manager->env) + MOVE_WAIT_MS;
     }
 }
 

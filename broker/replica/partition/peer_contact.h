@@ -6,12 +6,11 @@
 #include "broker/replica/state/scan.h"
 
 struct peer_contacts {
-    struct peer *by_id;      /* A hash table of registered brokers. */
-    struct env_timer timer;  /* Armed while the table is not empty. */
-    bool must_review;        /* A follower may be marked as unreachable. */
-    int64_t last_lost_ms;    /* When a follower last became silent. */
-    int64_t next_move_ms;    /* The earliest time of the next request to move leadership. */
-    int64_t moving_until_ms; /* The controller should have answered the last one by then. */
+    struct peer *by_id;     /* A hash table of registered brokers. */
+    struct env_timer timer; /* Armed while the table is not empty. */
+    bool must_review;       /* A follower may be marked as unreachable. */
+    int64_t last_lost_ms;   /* When a follower last became silent. */
+    int64_t next_move_ms;   /* The earliest time of the next request to move leadership. */
     struct replica_scan review;
     bool may_move; /* The current review may make such requests. */
     int shrinks_logged;

@@ -680,7 +680,7 @@ static void prefer_complete_leader(struct repair *repair)
         if (!follower->is_damaged && follower->end >= required_end &&
             isr_has(replica, follower->id) && follower_is_eligible(replica, follower) &&
             follower_caught_up(replica, follower)) {
-            /* An alternative to the first follower must not cost more acks=1 records. */
+            /* An alternative to the first follower must not cost more uncommitted records. */
             required_end = count == 0 ? follower->end : required_end;
             ids[count++] = follower->id;
         }

@@ -37,7 +37,7 @@ void replica_advance(struct replica *replica)
         adjust_epoch_start(replica);
         ASSERT(replica->high_watermark <= log_end(replica->log));
         if (followers_on_log_growth(replica)) {
-            full_followers_watch(replica);
+            follower_watch_add(replica);
         }
         isr_maybe_confirm(replica);
         (void)replica_advance_high_watermark(replica);
@@ -186,7 +186,6 @@ void replica_begin_role(struct replica *replica)
         return; /* The replica already has a role in this leader epoch. */
     }
     if (replica->leader_id != replica->manager->config.broker_id) {
-        replica->acks_one_exposure = 0; /* A leader that only changes its epoch keeps it. */
         if (replica->leader_id >= 0 && replica->manager->config.rpc != NULL) {
             replica_change_role(replica, ROLE_FOLLOW);
         }

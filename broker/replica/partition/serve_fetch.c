@@ -11,6 +11,7 @@
  * only in remote storage (KIP-405). None of them updates the follower's state. */
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader/compaction_progress.h"
+#include "broker/replica/leader/slow_follower_removal.h"
 #include "broker/replica/partition/leader_recovery.h"
 
 static bool reject_fetch(struct replica_fetch *fetch, enum kafka_error error)
@@ -191,6 +192,7 @@ static bool serve_with_all_checks(struct replica *replica, struct replica_fetch 
     if (!fetch->recorded && !is_outdated) {
         fetch->recorded = true;
         bool start_changed = follower->log_start != fetch->log_start_offset;
+        slow_follower_removal_on_fetch(replica, follower);
         follower_record_fetch(replica, follower, fetch);
         compaction_on_fetch(replica, follower, fetch);
         isr_maybe_expand(replica, follower);

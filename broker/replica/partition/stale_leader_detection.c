@@ -4,12 +4,12 @@
  * if that applies, may have been replaced, for example during a network partition or a process
  * pause. If no in-sync follower is fetching either, the leader is isolated:
  *
- * - New and waiting acks=all appends fail with NOT_LEADER_OR_FOLLOWER. Otherwise producers would
- *   wait for their timeout, or get OUT_OF_ORDER_SEQUENCE_NUMBER from an outdated log, which is
- *   fatal to some idempotent producers.
+ * - New appends, and those that wait for replication, fail with NOT_LEADER_OR_FOLLOWER. Otherwise
+ *   producers would wait for their timeout, lose their acks=0 records, or get
+ *   OUT_OF_ORDER_SEQUENCE_NUMBER from an outdated log, which is fatal to some idempotent producers.
  * - For the first REDIRECT_MS, the broker rejects all client requests that need the leader and does
- *   not advertise itself as leader. It then serves again, as Kafka always does, because there may
- *   be no other leader.
+ *   not advertise itself as leader. It then serves reads again, because there may be no other
+ *   leader, but still hides itself from the writers (api/redirect.h).
  * - Coordinators and share partitions refuse all requests for as long as the isolation lasts.
  *
  * The server also closes the connection of a rejected client, so that the client refreshes its
@@ -50,8 +50,8 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
     }
     if (isolation->detected_ms >= 0) {
         env_info(manager->env,
-                 "the controller is reachable again; this broker accepts acks=all requests for "
-                 "the partitions that it leads");
+                 "the controller is reachable again; this broker accepts writes to the "
+                 "partitions that it leads");
     }
     isolation->detected_ms = -1;
     isolation->stale_before_ms = -1;

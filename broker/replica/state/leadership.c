@@ -54,8 +54,8 @@ bool replica_is_isolated(const struct replica *replica)
         isolation->detected_ms = now;
         env_warn(replica->manager->env,
                  "no controller response for %lld ms, and followers have stopped fetching, so "
-                 "this broker may have lost leadership. It now rejects acks=all writes, and "
-                 "will redirect clients to other brokers for %d ms",
+                 "this broker may have lost leadership. It redirects producers to other brokers "
+                 "until the contact returns, and consumers for %d ms",
                  (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
     }
     return true;

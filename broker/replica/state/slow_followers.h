@@ -1,6 +1,6 @@
-/* The brokers that lag behind this one although they are in an ISR. Heartbeats report them, and the
- * controller then prefers other leaders. Appends and fetches supply the measurements, so the cost
- * does not depend on the number of partitions. */
+/* The brokers that lag behind this one although they are in an ISR, or have left one for holding up
+ * writes. Heartbeats report them, and the controller then prefers other leaders. Appends and
+ * fetches supply the measurements, so the cost does not depend on the number of partitions. */
 #pragma once
 
 #include "common/base/prelude.h"
