@@ -9,7 +9,6 @@
 #include "common/base/assert.h"
 #include "tests/sim/checkers/capacity.h"
 #include "tests/sim/checkers/elections.h"
-#include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/pipelining.h"
 #include "tests/sim/checkers/producer_expiry.h"
 #include "tests/sim/checkers/segment_checkpoint_bytes.h"
@@ -378,9 +377,6 @@ static void set_leader_rebalance(struct server *server)
 {
     struct simulation *run = server->simulation;
     if (run->link_faults) {
-        /* Any election may lose acks=1 records. */
-        set(server, "auto.leader.rebalance.enable",
-            link_faults_has_acks_one(run) ? "false" : "true");
         set_number(server, "leader.imbalance.check.interval.seconds", 1);
     } else if (random_chance(run, 50)) {
         /* On about half of the nodes, run automatic preferred leader elections every few seconds.

@@ -121,9 +121,13 @@ static void plan_topics(struct simulation *run)
         plan->segment_ms = random_chance(run, 50) ? 100 + random_below(run, 3000) : 604800000;
         plan->segment_index_bytes =
             random_chance(run, 50) ? 24 + (int32_t)random_below(run, 100) : 10485760;
+        plan->responds_early = !run->link_faults && (run->seed / 2 + (uint64_t)i) % 4 == 0;
         plan->first_part = client_history_partition_count(run->history);
         for (int32_t p = 0; p < plan->partitions; p++) {
-            client_history_add_part(run->history, plan->name, p);
+            int part = client_history_add_part(run->history, plan->name, p);
+            if (plan->responds_early && run->server_count > 1) {
+                client_history_allow_early_response(run->history, part);
+            }
         }
     }
 }

@@ -195,6 +195,7 @@ struct topic_plan {
     int32_t segment_index_bytes;
     int64_t segment_ms;
     int first_part;
+    bool responds_early; /* acks.one.early.response */
 };
 
 /* A consumer group member's view of its generation and assignment. */

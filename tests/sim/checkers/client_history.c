@@ -44,11 +44,20 @@ int client_history_add_part(struct client_history *history, const char *topic, i
     return history->part_count++;
 }
 
-int client_history_add_producer(struct client_history *history, bool idempotent, bool losable)
+void client_history_allow_early_response(struct client_history *history, int part)
+{
+    history->parts[part].responds_early = true;
+}
+
+static bool is_answered_early(const struct client_history *history, int writer, int part)
+{
+    return history->has_acks_one[writer] && history->parts[part].responds_early;
+}
+
+int client_history_add_producer(struct client_history *history, bool idempotent, bool has_acks_one)
 {
     ASSERT(history->writer_count < CLIENT_HISTORY_WRITERS_MAX);
-    ASSERT(!(idempotent && losable));
-    history->losable[history->writer_count] = losable;
+    history->has_acks_one[history->writer_count] = has_acks_one;
     history->idempotent[history->writer_count] = idempotent;
     return history->writer_count++;
 }
@@ -217,7 +226,8 @@ void client_history_acked(struct client_history *history, int writer, int part, 
     for (int32_t i = 0; i < count; i++) {
         history->acked += !stream->numbers[first + i].acked;
         stream->numbers[first + i].acked = true;
-        if (base_offset >= 0 && !exempt(EXEMPT_ACKS_ONE_OFFSET, history->losable[writer])) {
+        if (base_offset >= 0 &&
+            !exempt(EXEMPT_EARLY_RESPONSE_OFFSET, is_answered_early(history, writer, part))) {
             record_offset(history, part, base_offset + i, writer, first + i, leader_epoch,
                           "an acknowledgement");
         }
@@ -354,7 +364,7 @@ void client_history_check_end(struct client_history *history)
             const struct client_history_stream *stream = &history->parts[i].streams[checker];
             for (size_t n = 0; n < stream->count; n++) {
                 if (stream->numbers[n].acked && stream->numbers[n].offset < 0 &&
-                    !exempt(EXEMPT_ACKS_ONE_LOSS, history->losable[checker]) &&
+                    !exempt(EXEMPT_EARLY_RESPONSE_LOSS, is_answered_early(history, checker, i)) &&
                     !exempt(EXEMPT_LOST_OFFSETS, history->parts[i].has_loss)) {
                     report_violation(history->status,
                                      "data loss: record %zu of producer %d was acknowledged but is "

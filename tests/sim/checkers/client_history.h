@@ -22,10 +22,12 @@ void client_history_free(struct client_history *history);
 
 /* Registers a partition. Returns its index across all topics, which other calls take as `part`. */
 int client_history_add_part(struct client_history *history, const char *topic, int32_t partition);
+/* States that the partition's topic has chosen to answer acks=1 before replication. A failover may
+ * then lose those records. */
+void client_history_allow_early_response(struct client_history *history, int part);
 /* Registers a producer and returns its index. An idempotent producer's records must be stored once
- * and in order. Set `losable` if a leader failure may lose the producer's acknowledged records, as
- * with acks=1. */
-int client_history_add_producer(struct client_history *history, bool idempotent, bool losable);
+ * and in order. */
+int client_history_add_producer(struct client_history *history, bool idempotent, bool has_acks_one);
 int client_history_partition_count(const struct client_history *history);
 const char *client_history_part_name(const struct client_history *history,
                                      int part); /* e.g. "topic-0" */

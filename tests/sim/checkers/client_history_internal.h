@@ -41,6 +41,7 @@ struct client_history_part {
     size_t count;
     size_t capacity;
     int64_t high;
+    bool responds_early;
     bool has_loss;      /* See client_history_on_loss. */
     int64_t divergence; /* The offsets from this one on have been reused; INT64_MAX for none. */
     int32_t history_epoch; /* Only a leader of this epoch or a later one knows their records. */
@@ -55,7 +56,7 @@ struct client_history {
     struct client_history_part parts[CLIENT_HISTORY_PARTS_MAX];
     int part_count;
     bool idempotent[CLIENT_HISTORY_WRITERS_MAX];
-    bool losable[CLIENT_HISTORY_WRITERS_MAX];
+    bool has_acks_one[CLIENT_HISTORY_WRITERS_MAX];
     int writer_count;
     int64_t producer_ids[CLIENT_HISTORY_WRITERS_MAX * 2];
     int producer_id_count;

@@ -17,9 +17,10 @@
 
 #define EXEMPTION_TABLE(X, LIMIT)                                                                  \
     /* Records, offsets and groups */                                                              \
-    X(ACKS_ONE_OFFSET, SKIPPED,                                                                    \
-      "A change of leader may give the offset of an acks=1 record to another record.")             \
-    X(ACKS_ONE_LOSS, EXCUSED, "A cluster may lose a record that was acknowledged with acks=1.")    \
+    X(EARLY_RESPONSE_OFFSET, SKIPPED,                                                              \
+      "With acks.one.early.response, a failover may reuse the offset of an acks=1 record.")        \
+    X(EARLY_RESPONSE_LOSS, EXCUSED,                                                                \
+      "With acks.one.early.response, a failover may lose an acks=1 record.")                       \
     X(RETRY_OF_LOST_BATCH, SKIPPED,                                                                \
       "The retry of an unacknowledged batch is stored again if no replica can read the batch.")    \
     X(ORDER_OF_LOST_RECORD, SKIPPED,                                                               \

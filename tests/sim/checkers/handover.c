@@ -10,6 +10,7 @@
  *   of the same connection overtakes one. Another connection's may, while a released Produce
  *   request is being validated.
  * - A leader that stays through a new epoch fails no waiting or held write.
+ * - An isolated leader accepts no write.
  * - The controller replaces a working leader without a handover only for a stated cause.
  *
  * The linker passes the calls through this file, which keeps its own offsets and times. */
@@ -342,6 +343,7 @@ bool __wrap_replica_append(struct replica *replica, struct buf *buf, size_t offs
     if (leadership == NULL || append->error != KAFKA_NONE) {
         return is_final;
     }
+    forbid(leadership, replica_is_isolated(replica), "accepts a write although it is isolated");
     leadership->end_offset = MAX(leadership->end_offset, append->wait_offset);
     /* A retry may match a batch of an earlier epoch, which a full disk has written late. */
     leadership->end_epoch = epoch_before(replica->log, leadership->end_offset);

@@ -4,16 +4,19 @@
  * - Each partition commits records again within the scenario's limit.
  * - No ISR falls below min.insync.replicas, and neither leaders nor ISRs flap, although the leader
  *   rebalance runs every second.
+ * - Slowness alone never leaves an ISR with one member.
  * - No broker reports a link as down that works, even after a stall of its own.
  * - The link probes report each lasting fault and its end, and keep to their rate.
  *
  * The seed selects a row of `scenarios`. The cluster needs at least three brokers. */
 #include "tests/sim/checkers/link_faults.h"
 
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 
 enum { BROKER_PORT = 9092, SETTLE_MS = 5000, FAULT_MS = 16000, UNLIMITED = 0 };
 enum { LINK_DOWN_MS = 4500, LINK_UP_MS = 1500, SLOW_SYNC_US = 3500000, STALL_US = 5000000 };
+enum { SLOW_FETCH_MS = 7000 };
 
 struct partition_watch {
     int32_t leader;
@@ -114,6 +117,26 @@ static void slow_victims_disk(struct link_checker *c)
     set_sync_latency(c->victim, SLOW_SYNC_US);
 }
 
+/* A follower that asks for more bytes than ever arrive gets its records only when its wait ends. */
+static void set_fetch_wait(const struct server *server, int32_t wait_ms, int32_t min_bytes)
+{
+    struct replication_settings *settings = &server->broker->replicas->config.replication;
+    settings->fetch_wait_max_ms = wait_ms;
+    settings->fetch_min_bytes = min_bytes;
+}
+
+static void slow_victims_fetches(struct link_checker *c)
+{
+    set_fetch_wait(c->victim, SLOW_FETCH_MS, INT32_MAX);
+}
+
+static void slow_all_fetches(struct link_checker *c)
+{
+    FOR_EACH(server, c->run->servers, c->run->broker_count) {
+        set_fetch_wait(server, SLOW_FETCH_MS, INT32_MAX);
+    }
+}
+
 static void stall_all_servers(struct link_checker *c)
 {
     for (int i = 0; i < c->run->server_count; i++) {
@@ -136,8 +159,10 @@ static const struct scenario scenarios[] = {
     {"the ISR needs the unreachable leader", block_victims_port, 6000, 1, 0, 3, false, false},
     {"no other leader would do better", cut_victims_broker_network, UNLIMITED, 1, 0, 3, false,
      false},
-    {"an unreachable leader has acks=1 records", block_victims_port, UNLIMITED, 1, 1, 2, true,
-     false},
+    {"an unreachable leader has acks=1 records", block_victims_port, 6000, 1, 1, 2, true, false},
+    {"a follower fetches rarely", slow_victims_fetches, 4500, 1, 0, 0, true, false},
+    {"the ISR needs the slow follower", slow_victims_fetches, UNLIMITED, 1, 0, 3, true, false},
+    {"all followers fetch rarely", slow_all_fetches, UNLIMITED, ANY, ANY, 1, true, false},
 };
 
 static const struct scenario *scenario_of(const struct simulation *run)
@@ -219,6 +244,8 @@ static void check_partition(struct link_checker *c, int part)
     } else if (partition->isr.count < c->run->config.min_insync &&
                partition->isr.count < partition->replicas.count) {
         violation = "has fewer ISR members than min.insync.replicas";
+    } else if (scenario->inject == slow_all_fetches && partition->isr.count < 2) {
+        violation = "has removed slow followers until its records depend on one disk";
     } else if (watch->leader_changes > scenario->leader_changes_max) {
         violation = "has changed its leader too often";
     } else if (watch->isr_expansions > scenario->isr_expansions_max) {
@@ -321,6 +348,9 @@ static void heal(const struct link_checker *c)
         }
     }
     set_sync_latency(c->victim, 1);
+    FOR_EACH(server, c->run->servers, c->run->broker_count) {
+        set_fetch_wait(server, 500, 1);
+    }
 }
 
 void link_faults_run(struct simulation *run, bool (*check_invariants)(void *run))

@@ -3,6 +3,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/api/metadata_cache.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/metadata.h"
 
@@ -13,9 +14,38 @@ __typeof__(metadata_cache_get) __real_metadata_cache_get, __wrap_metadata_cache_
 
 static struct simulation *observed;
 
+/* The last client whose write an isolated leader has refused. */
+static struct refused_writer {
+    const struct api_context *api;
+    int64_t detected_ms; /* Tells this isolation from a later one. */
+    char host[sizeof((struct env_peer){}).host];
+    int64_t refused_us;
+} refused;
+
 void metadata_responses_observe(struct simulation *run)
 {
     observed = run;
+    refused = (struct refused_writer){};
+}
+
+static void note_refused_writer(const struct request *request)
+{
+    refused = (struct refused_writer){.api = request->api,
+                                      .detected_ms = request->api->replicas->isolation.detected_ms,
+                                      .refused_us = sim_now_us(observed->sim)};
+    memcpy(refused.host, request->context.peer.host, sizeof refused.host);
+}
+
+/* An isolation may begin between the turns of a large request. */
+static bool must_redirect(const struct request *request, const struct uuid *topic_id, int32_t index)
+{
+    enum { REDIRECT_US = 5000000 };
+    struct replica_manager *replicas = request->api->replicas;
+    return request->api == refused.api && request->image == NULL && refused.detected_ms >= 0 &&
+           replicas->isolation.detected_ms == refused.detected_ms &&
+           sim_now_us(observed->sim) < refused.refused_us + REDIRECT_US &&
+           strcmp(request->context.peer.host, refused.host) == 0 &&
+           replicas_leader_is_isolated(replicas, topic_id, index);
 }
 
 /* Returns the name of a wrong field, or NULL. The workloads use the latest version. */
@@ -67,6 +97,10 @@ static void check_response(const struct request *request, const void *response)
             sent->partitions.count != topic->partition_count ? "partition count" : NULL;
         for (int32_t i = 0; field == NULL && i < topic->partition_count; i++) {
             field = find_difference(request, topic->partitions[i], &sent->partitions.items[i]);
+            if (sent->partitions.items[i].leader_id == request->api->broker_id &&
+                must_redirect(request, &topic->id, i)) {
+                field = "leader, itself, to a writer that it has refused as an isolated leader,";
+            }
         }
         if (field != NULL) {
             report_violation(&observed->status,
@@ -80,6 +114,10 @@ void __wrap_request_respond(struct request *request, const void *response)
 {
     if (observed != NULL && request->header.api_key == WIRE_METADATA) {
         check_response(request, response);
+    }
+    if (observed != NULL && request->header.api_key == WIRE_PRODUCE &&
+        request->close_after_response) {
+        note_refused_writer(request);
     }
     __real_request_respond(request, response);
 }

@@ -97,8 +97,8 @@ static void on_created(struct call *call, const struct client_result *result)
 static void set_configs(struct call *call, struct create_topics_request_topic *topic,
                         const struct topic_plan *plan)
 {
-    topic->configs.items = arena_array(&call->arena, 3, sizeof *topic->configs.items);
-    topic->configs.count = 3;
+    topic->configs.items = arena_array(&call->arena, 4, sizeof *topic->configs.items);
+    topic->configs.count = plan->responds_early ? 4 : 3;
     topic->configs.items[0].name = wire_str("segment.ms");
     topic->configs.items[0].value =
         wire_str(arena_printf(&call->arena, "%lld", (long long)plan->segment_ms));
@@ -107,6 +107,8 @@ static void set_configs(struct call *call, struct create_topics_request_topic *t
         wire_str(arena_printf(&call->arena, "%d", plan->segment_index_bytes));
     topic->configs.items[2].name = wire_str("index.interval.bytes");
     topic->configs.items[2].value = wire_str("300");
+    topic->configs.items[3].name = wire_str("acks.one.early.response");
+    topic->configs.items[3].value = wire_str("true");
 }
 
 static void create(struct admin *a, struct managed_topic *managed)

@@ -146,6 +146,13 @@ static void handle_result(struct producer *p, struct sent_part *part, int32_t br
         acked(p, part, error == KAFKA_NONE ? result->base_offset : -1);
         return;
     }
+    /* In these runs, every ISR keeps its minimum, and no fault lasts replica.lag.time.max.ms. */
+    if (error == KAFKA_REQUEST_TIMED_OUT && !p->idempotent && p->actor.simulation->link_faults) {
+        report_violation(
+            &p->actor.simulation->status,
+            "a batch without a producer id timed out in %s, so its retry is a duplicate",
+            client_history_part_name(p->actor.simulation->history, queue->part));
+    }
     queue->has_failed |= exempt(
         EXEMPT_SEQUENCE_AFTER_LOSS,
         error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && oldest &&
@@ -452,17 +459,18 @@ struct actor *producer_new(struct simulation *run, int index)
     struct producer *p = mem_zalloc(sizeof *p);
     char name[16];
     p->idempotent = index != 2;
-    bool losable =
-        run->server_count > 1 && !run->link_faults && !p->idempotent && random_chance(run, 50);
-    p->acks = random_chance(run, 25) && run->server_count == 1 ? 1 : -1;
-    if (losable || (run->link_faults && !p->idempotent && link_faults_has_acks_one(run))) {
+    /* A lost record would leave a gap in an idempotent producer's sequence numbers. */
+    bool may_lose = run->server_count > 1 &&
+                    ARRAY_ANY(topic, run->topics, run->topic_count, topic->responds_early);
+    p->acks = random_chance(run, p->idempotent ? 25 : 50) && !(p->idempotent && may_lose) ? 1 : -1;
+    if (run->link_faults && !p->idempotent && link_faults_has_acks_one(run)) {
         p->acks = 1;
     }
     p->max_version = (int16_t)(9 + random_below(run, 5));
     p->codec = codecs[random_below(run, 4)];
     p->think_ms = 10 + random_below(run, 150);
     p->producer_id = -1;
-    p->writer = client_history_add_producer(run->history, p->idempotent, losable);
+    p->writer = client_history_add_producer(run->history, p->idempotent, p->acks == 1);
     for (int part = 0; part < client_history_partition_count(run->history); part++) {
         if (random_chance(run, 60) || part == index) {
             struct batch_queue *queue = &p->queues[p->queue_count++];
