@@ -14,7 +14,7 @@ import signal
 import sys
 
 from tests.support import resources
-from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Cluster, wait_for
+from tests.support.cluster import ANY_DISK_USAGE, EARLY_ACKS_ONE, KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.hosts import fill_file_system
 from tests.support.programs import BARNABAS
 from tests.support.realistic_cluster_fixture import EVENTS
@@ -39,7 +39,7 @@ def partitions_of(topic):
 class StagedCluster(Cluster):
     def __init__(self):
         # Without partition verification (KIP-890), a batch outside any transaction starts a hanging one.
-        super().__init__(5, *KAFKA_TIMEOUTS, ANY_DISK_USAGE, 'min.insync.replicas=2', 'offsets.topic.num.partitions=1',
+        super().__init__(5, *KAFKA_TIMEOUTS, ANY_DISK_USAGE, EARLY_ACKS_ONE, 'min.insync.replicas=2', 'offsets.topic.num.partitions=1',
                          'group.initial.rebalance.delay.ms=0', 'log.index.size.max.bytes=65536',
                          'transaction.partition.verification.enable=false', 'transaction.state.log.num.partitions=1',
                          controllers=3, own_hosts=True, large_frames=True, disk_bytes=512 << 20)

@@ -83,6 +83,7 @@ def follower_slow_in_isr(t):
     node.settings[:0] = ['replica.fetch.min.bytes=1000000', 'replica.fetch.wait.max.ms=3000']
     node.start()
     workload = start_workload(t)
+    t.change('topic', 'alter', 'orders', 'acks.one.early.response=true')
     workload.add_producer('shop', {('orders', partition): 20 for partition in range(3)}, acks=1, interval_s=0.2)
     yield
     t.expect_output(['cluster', 'check', '--standard-apis'], 1, 'broker 1 is a slow follower')
@@ -91,6 +92,7 @@ def follower_slow_in_isr(t):
     t.assertEqual({broker['version'] for broker in brokers}, {version})
     t.assertGreater(sum(broker['bytes_in_per_second'] for broker in brokers), 0)
     workload.close()
+    t.change('topic', 'alter', 'orders', 'acks.one.early.response=false')
     node.stop()
     del node.settings[:2]
     node.start()

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from tests.support.cluster import Cluster
+from tests.support.cluster import EARLY_ACKS_ONE, Cluster
 from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
 
@@ -15,7 +15,8 @@ PARTITIONS = range(4)
 @pytest.fixture
 def cluster():
     """Broker 1 leads `clicks`. Broker 3 is next in the assignment and in the ISR, but lacks records of each partition."""
-    cluster = Cluster(3, 'broker.session.timeout.ms=9000', 'replica.lag.time.max.ms=600000', 'auto.leader.rebalance.enable=false')
+    cluster = Cluster(3, 'broker.session.timeout.ms=9000', 'replica.lag.time.max.ms=600000', 'auto.leader.rebalance.enable=false',
+                      EARLY_ACKS_ONE)
     cluster.broker(3).settings += ['replica.fetch.min.bytes=50000000', 'replica.fetch.wait.max.ms=300000',
                                    'replica.socket.timeout.ms=400000']
     cluster.start()

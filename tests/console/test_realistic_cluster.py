@@ -10,7 +10,7 @@ import unittest
 
 import pytest
 
-from tests.support.cluster import parse_listing, view_command, wait_for
+from tests.support.cluster import EARLY_ACKS_ONE, parse_listing, view_command, wait_for
 from tests.support.programs import BARNABAS
 from tests.support.realistic_cluster_fixture import HOT_PARTITION, TOPICS, RealisticCluster, partitions_of
 from tests.support.record_batch_builder import batch_of
@@ -95,7 +95,7 @@ class WholeCluster(unittest.TestCase):
 
     def test_whole_cluster(self):
         # The frozen broker stays in the ISR, where only its lag can reveal it.
-        self.cluster = RealisticCluster(3, 'replica.lag.time.max.ms=600000', 'broker.session.timeout.ms=600000',
+        self.cluster = RealisticCluster(3, EARLY_ACKS_ONE, 'replica.lag.time.max.ms=600000', 'broker.session.timeout.ms=600000',
                                         *KAFKA_SETTINGS if SOFTWARE.is_kafka else (), software=SOFTWARE)
         self.addCleanup(self.cluster.close)
         self.workload = self.cluster.start().workload

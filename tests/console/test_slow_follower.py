@@ -3,14 +3,14 @@ import contextlib
 
 import pytest
 
-from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
+from tests.support.cluster import EARLY_ACKS_ONE, KAFKA_TIMEOUTS, Cluster
 from tests.support.workload_fixture import Workload
 
 
 @pytest.mark.slow
 @pytest.mark.needs('tmux')
 def test_a_slow_follower_makes_problem_rows():
-    cluster = Cluster(3, *KAFKA_TIMEOUTS)
+    cluster = Cluster(3, *KAFKA_TIMEOUTS, EARLY_ACKS_ONE)
     cluster.broker(3).settings += ['replica.fetch.min.bytes=50000000', 'replica.fetch.wait.max.ms=12000']
     cluster.start()
     cluster.command('topic', 'create', 'clicks', '3', '3')

@@ -2,6 +2,7 @@
 
 The long suite adds a reassignment, an unclean election, the loss of the quorum, and a run of the suggested moves.
 """
+import itertools
 import os
 import subprocess
 import unittest
@@ -30,6 +31,7 @@ GROUPS = {'g0': 'spread', 'g1': 'spread', 'g2': 'only-a', 'g3': 'two-in-a'}  # T
 TRANSACTIONS = ['t0', 't1']
 OFFSETS, STATES = '__consumer_offsets', '__transaction_state'
 REQUEST_TIMED_OUT, NOT_ENOUGH_REPLICAS = 7, 19
+PRODUCER_IDS = itertools.count(1 << 40)
 ATTEMPT_S = 3
 
 
@@ -70,8 +72,9 @@ class WhatIf(unittest.TestCase):
             elif (topic, number) in before and leader not in before[topic, number][1]:
                 effects[topic, number] = 'unclean-election'
             else:
+                batch = batch_of([b'x'], idempotent_producer=(next(PRODUCER_IDS), 0))  # Any other batch would wait past its timeout.
                 with Conn(self.cluster.broker(leader).address) as conn:
-                    error = conn.produce(topic, {number: batch_of([b'x'])}, timeout_ms=ATTEMPT_S * 1000)[number][0]
+                    error = conn.produce(topic, {number: batch}, timeout_ms=ATTEMPT_S * 1000)[number][0]
                 if error:
                     effects[topic, number] = {NOT_ENOUGH_REPLICAS: 'under-min-isr', REQUEST_TIMED_OUT: 'writes-time-out'}.get(error, error)
         return effects

@@ -341,7 +341,7 @@ class TransactionalProducer(Producer):
 
 class DivergingProducer(Producer):
     """Can leave records on a leader that the other replicas never get."""
-    topic, partition_count = 'diverging', 6
+    topic, partition_count, configs = 'diverging', 6, (('acks.one.early.response', 'true'),)
 
     def step(self):
         self.write([self.rng.choice(self.partitions)], 100)

@@ -24,6 +24,7 @@ partition (int32) and a mark (one byte), which makes it a poison record or a lon
 import collections
 import contextlib
 import json
+import itertools
 import os
 import struct
 import subprocess
@@ -41,6 +42,7 @@ CLIENTS, PROTOCOLS = ('java', 'librdkafka'), ('classic', 'consumer')
 HARMLESS = 'idle', 'catching up', 'restoring'
 TOPIC_RESOURCE, BROKER_RESOURCE, GROUP_RESOURCE = 2, 4, 32
 REQUEST_TIMED_OUT = 7
+PRODUCER_IDS = itertools.count(1 << 40)
 WORDS = 'audit billing clicks dispatch export fraud invoices ledger mail orders pricing refunds search tracking visits warehouse'.split()
 
 
@@ -118,9 +120,11 @@ class Topic:
         After a write with an unknown outcome, the next one repeats its sequence numbers, so they never have a gap.
         """
         offsets, counts = {}, {number: count for number, count in counts.items() if count}
+        producer = (next(PRODUCER_IDS), 0) if self.timeout_ms < 1000 else None  # Only an idempotent batch keeps a short timeout.
         with self.lock:
             for node in self.cluster.brokers:
-                batches = {number: batch_of([struct.pack('>i?', self.produced[number] + i, is_marked) + self.padding for i in range(count)])
+                batches = {number: batch_of([struct.pack('>i?', self.produced[number] + i, is_marked) + self.padding for i in range(count)],
+                                            idempotent_producer=producer)
                            for number, count in counts.items() if self.current_leaders[number] == node.node_id}
                 results = self.ask(node, lambda conn: conn.produce(self.name, batches, self.timeout_ms)) if batches else {}
                 for number, (error, offset) in results.items():

@@ -28,6 +28,7 @@ ALWAYS_OFFLOAD = 'network.threads.min.load.percent=0'
 ANY_DISK_USAGE = 'self.healing.disk.threshold.percent=99'
 # Setting these defaults explicitly turns off the faster failure detection. A broker that is delayed for a few seconds
 # then keeps its leaderships and stays in its ISRs.
+EARLY_ACKS_ONE = 'log.acks.one.early.response=true'  # Lets a producer with acks=1 get ahead of the followers.
 KAFKA_TIMEOUTS = ('broker.session.timeout.ms=9000', 'replica.lag.time.max.ms=30000')
 DEFAULT_SETTINGS = []  # These precede the settings of each new node. They come from --setting and the marker network_threads.
 CLOSED_LOGS = collections.deque(maxlen=10)  # Keeps the logs of closed nodes for the report of a failed test.

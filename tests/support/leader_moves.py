@@ -139,7 +139,7 @@ class LeaderMoves:
         if self.transactions:
             self.transactions.wait_more()
             self.transactions.stop_and_verify()
-        for number in range(PARTITIONS):  # Consumers see the last acks=1 records only after a later write with acks=all.
+        for number in range(PARTITIONS):  # On Kafka, consumers see the last acks=1 records only after a later write with acks=all.
             self.cluster.kcat('-P', '-t', TOPIC, '-p', str(number), data=b'end\n')
         stored = collections.Counter(self.cluster.kcat('-C', '-e', '-q', '-t', TOPIC).decode().splitlines())
         results = {}
