@@ -27,6 +27,7 @@
 #include "common/wire/messages/consumer_protocol_subscription.h"
 #include "common/wire/messages/group_metadata_key.h"
 #include "common/wire/messages/group_metadata_value.h"
+#include "common/wire/messages/group_subscription.h"
 #include "common/wire/messages/k_raft_version_record.h"
 #include "common/wire/messages/leader_change_message.h"
 #include "common/wire/messages/offset_commit.h"
@@ -195,6 +196,7 @@ static const struct coordinator_type {
     ROW(DUMP_OFFSETS, 21, streams_group_target_assignment_member),
     ROW(DUMP_OFFSETS, 22, streams_group_current_member_assignment),
     ROW(DUMP_OFFSETS, 23, streams_group_topology),
+    ROW(DUMP_OFFSETS, 20000, group_subscription),
 #undef ROW
 };
 

@@ -170,6 +170,7 @@ static void only_the_best_stray_may_lead(UNUSED void **state)
     assert_int_equal(brokers_leader(t, "t"), -1);
     assert_true(brokers_partition(t, 1, "t")->leader_epoch > old_epoch);
     assert_int_equal(brokers_partition(t, 1, "t")->creation_epoch, 0);
+    assert_int_equal(brokers_partition(t, 1, "t")->birth_ms, 0);
     brokers_start(t, 2);
     brokers_await_isr(t, 1, "t", 2);
     brokers_run(t, 5000);

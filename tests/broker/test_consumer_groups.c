@@ -334,7 +334,9 @@ static void test_topic_changes(void **state)
     create_topic(f, "orders", 6);
     reload(f);
     EXPECT(heartbeat(f, "a", 3, 0x3f), 3, 0);
-    EXPECT(heartbeat(f, "a", 3, 0), 4, 0x3f * OTHER_TOPIC);
+    EXPECT(heartbeat(f, "a", 3, 0), 4, NO_LIST); /* Kafka would assign the new topic here. */
+    wait_ms(f, 2000);
+    EXPECT(heartbeat(f, "a", 4, 0), 5, 0x3f * OTHER_TOPIC);
     group_fixture_free(f);
 }
 

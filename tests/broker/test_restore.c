@@ -504,6 +504,7 @@ static void a_restored_topic_has_no_creation_epoch(void **state UNUSED)
         image_partition_of(brokers_get(f.cluster, 1)->broker->image, &status->topic_id, 0);
     assert_true(partition->leader_epoch > 0);
     assert_int_equal(partition->creation_epoch, 0);
+    assert_int_equal(partition->birth_ms, 0);
 }
 
 static void a_replaced_leader_cannot_report(void **state)

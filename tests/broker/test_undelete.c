@@ -203,7 +203,7 @@ static void test_replaces_a_newer_topic(void **state)
     commit(7);
     delete_topic();
     struct uuid newer = brokers_create_topic(t, "t");
-    assert_int_equal(stable_offset(f), -1);
+    assert_int_equal(stable_offset(f), 0); /* The group starts at the new topic's beginning. */
     commit(0);
     assert_int_equal(topics_with_offsets(), 1);
     cycle_power();
@@ -502,7 +502,8 @@ static void test_expiry_erases_files_and_offsets(void **state)
     brokers_run(t, 13000);
     assert_null(held_dir(1));
     assert_int_equal(stored_table_count(image(), STORED_HELD_PARTS), 0);
-    assert_int_equal(replica_high_watermark(brokers_replica(t, 1, OFFSETS)), end + 1);
+    /* The group stores its subscription, and the offset's tombstone. */
+    assert_int_equal(replica_high_watermark(brokers_replica(t, 1, OFFSETS)), end + 2);
 }
 
 static void test_the_cluster_setting_is_the_maximum(void **state)

@@ -5,6 +5,7 @@
 #include "broker/coordinator/group/classic_member.h"
 #include "broker/coordinator/group/classic_records.h"
 #include "broker/coordinator/group/classic_sync.h"
+#include "broker/coordinator/group/classic_withdrawal.h"
 #include "common/wire/messages/describe_groups.h"
 
 /* In the order of the enum. No request sees a dead group. */
@@ -193,6 +194,7 @@ const struct group_type classic_group_type = {.name = "classic",
                                               .summarize = summarize,
                                               .check_commit = check_commit,
                                               .add_tombstones = group_add_metadata_tombstone,
+                                              .withdrawal = &classic_withdrawal_protocol,
                                               .replay = replay,
                                               .describe_members = describe_members,
                                               .report_awaited = report_awaited,

@@ -29,6 +29,11 @@ struct member {
     char *client_host;
     int32_t client_port; /* Of the last JoinGroup request, or 0. */
     int64_t joined_ms;   /* Monotonic, or 0 if the member was loaded. */
+    /* For classic_withdrawal.c. The times identify connections (coordinator_call.connected_ms). */
+    int64_t connected_ms;        /* Of the JoinGroup request that created the member. */
+    int64_t synced_connected_ms; /* Of the last SyncGroup request that returned an assignment. */
+    uint64_t synced_serial;      /* That assignment's `withdrawn_serial`. */
+    uint64_t released_serial;    /* The same, once the member has shown that it received it. */
     int32_t session_timeout_ms;
     int32_t rebalance_timeout_ms;
     struct member_protocol *protocols;
@@ -87,6 +92,7 @@ struct classic_group {
     int64_t first_join_deadline_ms;
     bool joined_during_delay;
     bool storing_assignment;
+    uint64_t withdrawn_serial; /* The withdrawal whose topics the assignment lacks, or 0. */
 };
 
 extern const struct group_type classic_group_type;

@@ -17,8 +17,10 @@
 #include "broker/coordinator/group/classic_member.h"
 #include "broker/coordinator/group/classic_records.h"
 #include "broker/coordinator/group/classic_sync.h"
+#include "broker/coordinator/group/classic_withdrawal.h"
 #include "broker/coordinator/group/consumer/classic_adapter.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "broker/coordinator/group/subscriptions.h"
 #include "common/base/utf8.h"
 #include "common/wire/messages/join_group.h"
 
@@ -255,6 +257,7 @@ static void complete_join(struct classic_group *group)
         set_text(&group->leader_id, NULL);
         set_text(&group->protocol_name, NULL);
         group_set_state(group, GROUP_EMPTY);
+        subscriptions_end_run(group->base);
         group_store_state(group, on_metadata_stored, NULL);
         return;
     }
@@ -344,6 +347,7 @@ static void update_member(struct member *member, struct coordinator_call *call)
     set_text(&member->client_host, arena_printf(call->arena, "/%s", call->client_host));
     member->client_port = call->client_port;
     member_set_protocols(member, request);
+    classic_withdrawal_note_request(member, call);
 }
 
 /* Adds the member to the rebalance and delays its JoinGroup response. */
@@ -400,6 +404,7 @@ static void add_member(struct classic_group *group, struct coordinator_call *cal
     }
     struct member *member = member_add(group, member_id, instance_id);
     member->joined_ms = env_now_ms(group->shard->service->env);
+    member->connected_ms = call->connected_ms;
     join_and_wait(member, call, TRIGGER_JOINED, "a member joined");
 }
 
@@ -432,6 +437,7 @@ static void replace_static(struct classic_group *group, struct member *member,
     struct wire_str old_leader = coordinator_call_str(call, group->leader_id);
     member_rename(member, new_id);
     member->joined_ms = env_now_ms(group->shard->service->env);
+    member->connected_ms = call->connected_ms;
     if (was_leader) {
         set_text(&group->leader_id, new_id);
     }

@@ -10,8 +10,11 @@
 #include "broker/coordinator/group/classic_join.h"
 #include "broker/coordinator/group/classic_member.h"
 #include "broker/coordinator/group/classic_records.h"
+#include "broker/coordinator/group/classic_withdrawal.h"
 #include "broker/coordinator/group/consumer/classic_adapter.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "broker/coordinator/group/recreated_topics.h"
+#include "broker/coordinator/group/withdrawal.h"
 #include "common/wire/messages/heartbeat.h"
 #include "common/wire/messages/sync_group.h"
 
@@ -52,6 +55,7 @@ void group_respond_sync(struct member *member, enum kafka_error error)
     response->assignment.data =
         arena_dup(call->arena, member->assignment, (size_t)member->assignment_size);
     response->assignment.size = member->assignment_size;
+    classic_withdrawal_note_sync(member, call);
     classic_group_complete_call(group, call);
 }
 
@@ -95,10 +99,16 @@ static void store_assignment(struct classic_group *group, const struct sync_grou
     LIST_FOREACH(node, &group->members) {
         member_set_assignment(CONTAINER_OF(node, struct member, node), NULL, 0);
     }
+    group->base->subscriptions.updated_version = 0;
+    recreated_topics_update(group->base);
+    group->withdrawn_serial = group->base->withdrawal != NULL ? group->base->withdrawal->serial : 0;
     FOR_EACH_ITEM(assignment, request->assignments) {
         struct member *member = member_find(group, assignment->member_id);
         if (member != NULL) { /* The assignment may include members that have left. */
-            member_set_assignment(member, assignment->assignment.data, assignment->assignment.size);
+            LOCAL_ARENA(arena);
+            struct wire_bytes kept =
+                classic_withdrawal_filter(group, assignment->assignment, &arena);
+            member_set_assignment(member, kept.data, kept.size);
         }
     }
     ASSERT(group->state == GROUP_COMPLETING_REBALANCE && !group->storing_assignment);
@@ -198,6 +208,17 @@ void group_sync(struct groups *service, struct coordinator_call *call)
     }
 }
 
+static void check_topics(struct member *member, const struct coordinator_call *call)
+{
+    struct classic_group *group = member->group;
+    recreated_topics_update(group->base);
+    classic_withdrawal_note_request(member, call);
+    if (classic_withdrawal_needs_rebalance(group)) {
+        group_events_add(group->base, (struct group_trigger){.kind = TRIGGER_TOPICS_CHANGED});
+        group_rebalance(group, "the members must fetch the offsets of a topic anew");
+    }
+}
+
 void group_heartbeat(struct groups *service, struct coordinator_call *call)
 {
     const struct heartbeat_request *request = call->request;
@@ -223,6 +244,9 @@ void group_heartbeat(struct groups *service, struct coordinator_call *call)
                                      request->generation_id, &member);
     if (error == KAFKA_NONE) {
         member_renew_session(member);
+        if (group->state == GROUP_STABLE) {
+            check_topics(member, call);
+        }
         if (group->state == GROUP_PREPARING_REBALANCE) {
             error = KAFKA_REBALANCE_IN_PROGRESS;
         } else if (group->state != GROUP_STABLE && group->state != GROUP_COMPLETING_REBALANCE) {

@@ -30,10 +30,31 @@ static struct coordinator_shard *create_shard(void *ctx)
     return &shard->base;
 }
 
+static bool replay_subscription(struct group_shard *shard, struct coordinator_record *record)
+{
+    struct group_subscription_key key;
+    struct group_subscription_value value;
+    if (!coordinator_record_key(record, &wire_group_subscription_key, &key) ||
+        key.topic.size <= 0 ||
+        (!record->tombstone &&
+         !coordinator_record_value(record, &wire_group_subscription_value, &value))) {
+        return false;
+    }
+    struct group *group =
+        record->tombstone ? group_find(shard, key.group) : group_get_or_create(shard, key.group);
+    if (group != NULL) {
+        subscription_store_apply(group, key.topic, record->tombstone ? NULL : &value);
+    }
+    return true;
+}
+
 static bool replay(struct coordinator_shard *base, struct coordinator_record *record)
 {
     if (record->type == RECORD_OFFSET_COMMIT || record->type == RECORD_LEGACY_OFFSET_COMMIT) {
         return offset_record_replay(group_shard_of(base), record);
+    }
+    if (record->type == RECORD_SUBSCRIPTION) {
+        return replay_subscription(group_shard_of(base), record);
     }
     bool is_valid = true;
     for (const struct group_type *const *type = all_group_types; *type != NULL; type++) {
@@ -122,6 +143,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
 {
     struct groups *groups =
         MEM_NEW(struct groups, .env = env, .config = *config, .topics_version = 1);
+    groups->creation_version = 1;
     group_changes_init(&groups->changes);
     groups->patterns = pattern_matcher_of(env);
     groups->coordinator = (struct coordinator){.env = env,
@@ -159,11 +181,12 @@ void groups_set_image(struct groups *groups, const struct image *image,
     groups->topics_version += delta->topic_count > 0;
     groups->rename_version +=
         delta->released_topics && stored_table_count(image, STORED_FORMER_NAMES) > 0;
-    bool visibility_changed = delta->entry_count > 0; /* The entries include the ACLs. */
-    for (size_t i = 0; i < delta->topic_count; i++) {
-        visibility_changed |= delta->topics[i]->created;
+    bool has_new_topic = ARRAY_ANY(changed, delta->topics, delta->topic_count, (*changed)->created);
+    if (has_new_topic) {
+        groups->creation_version++;
+        groups->last_creation_ms = env_now_ms(groups->env);
     }
-    if (visibility_changed) {
+    if (has_new_topic || delta->entry_count > 0) { /* The entries include the ACLs. */
         groups->visible_topics_offset = image_offset(image);
     }
 }

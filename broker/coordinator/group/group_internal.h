@@ -9,6 +9,7 @@
 #include "broker/coordinator/group/group_events.h"
 #include "broker/coordinator/group/mirror_reports.h"
 #include "broker/coordinator/group/offset_store.h"
+#include "broker/coordinator/group/subscription_store.h"
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/runtime/string_set.h"
 #include "common/wire/kafka_error.h"
@@ -46,6 +47,7 @@ enum group_record_type {
     RECORD_STREAMS_TARGET = 21,
     RECORD_STREAMS_CURRENT = 22,
     RECORD_STREAMS_TOPOLOGY = 23,
+    RECORD_SUBSCRIPTION = 20000, /* Private (subscription_store.h). */
 };
 
 /* What DescribeStatistics needs to report only changes (group_statistics.c). */
@@ -64,6 +66,8 @@ struct groups {
     struct logger_limit disabled_warning; /* For consumers of a disabled protocol. */
     const struct image *image;
     uint64_t topics_version; /* Starts at 1, and rises with every change to a topic. */
+    uint64_t creation_version; /* Starts at 1, and rises whenever a topic is created or returns. */
+    int64_t last_creation_ms;  /* When this broker last learned of that, in monotonic time. */
     /* The metadata offset of the last change that can alter the matches of a regular expression. */
     int64_t visible_topics_offset;
     struct pattern_matcher patterns;
@@ -72,6 +76,7 @@ struct groups {
     int64_t refused_write_count;
     struct logger_limit share_state_warnings;
     struct logger_limit deleted_position_warnings;
+    struct logger_limit subscription_warnings;
     uint64_t last_serial;   /* See mark_visited. */
     int64_t rename_version; /* Changes when a topic may have been undeleted under another name. */
     struct group_changes changes;
@@ -125,9 +130,11 @@ struct group {
     int64_t created_version; /* The first membership_version, which no other group has had. */
     struct group_events events;
     struct group_offsets offsets;
+    struct group_subscriptions subscriptions;
+    struct withdrawal *withdrawal;    /* NULL unless one is in progress (withdrawal.h). */
     int64_t restored_end_offset;      /* After the last record of held_offsets_restore. */
     int64_t restored_version;         /* The rename_version at its last completion. */
-    struct coordinator_charge charge; /* For this struct, the ID and the events. */
+    struct coordinator_charge charge; /* For this struct, the ID, events and subscriptions. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
     UT_hash_handle hh;
 };
@@ -150,6 +157,7 @@ struct committer {
     int32_t generation; /* The generation or member epoch. */
     int16_t api_version;
     bool transactional;
+    int64_t connected_ms; /* See coordinator_call.connected_ms. */
 };
 
 /* A request that waits for a group's type. The handler sets `call` and `resume`, and zeroes the
@@ -187,8 +195,9 @@ struct group_type {
     /* Adds the tombstones that delete an empty group's membership when they are replayed. */
     void (*add_tombstones)(const struct group *group, struct coordinator_batch *batch);
 
-    /* The remaining functions may be NULL. */
+    /* The remaining fields may be NULL. */
 
+    const struct withdrawal_protocol *withdrawal;
     /* Applies a record, and ignores those of other types. Returns false if it is malformed. */
     bool (*replay)(const struct group_type *type, struct group_shard *shard,
                    struct coordinator_record *record);
@@ -248,7 +257,14 @@ struct group_shard *groups_find_shard(struct groups *service, struct wire_str gr
 struct group_shard *groups_find_shard_strict(struct groups *service, struct wire_str group_id,
                                              enum kafka_error *error);
 /* Returns the topic from the metadata image, or NULL. */
-const struct image_topic *groups_find_topic(const struct groups *service, struct wire_str name);
+static inline const struct image_topic *groups_find_topic(const struct groups *service,
+                                                          struct wire_str name)
+{
+    return service->image != NULL && name.size > 0
+               ? image_topic_by_text(service->image, name.data, (size_t)name.size)
+               : NULL;
+}
+
 /* Returns the group with the given ID, or NULL if it does not exist or `shard` is NULL. */
 struct group *group_find(struct group_shard *shard, struct wire_str id);
 /* A new group has simple_group_type. */
@@ -262,7 +278,7 @@ bool group_admit(struct group_shard *shard, struct wire_str id, struct memory_ac
                  enum memory_use use, int64_t bytes, enum admission admission);
 /* Replaces the membership. Requests that the old one has delayed get REBALANCE_IN_PROGRESS. */
 void group_set_membership(struct group *group, const struct group_type *type, void *membership);
-/* Frees the membership, and the group too unless it has offsets or is pinned. */
+/* Frees the membership, and the group too unless it has offsets or subscriptions, or is pinned. */
 void group_drop_membership(struct group *group);
 /* Keeps a group in its table while it changes its type, because a listing in progress would omit a
  * group that is freed and created again. Unpin it within the same turn. `group` may be NULL. */
@@ -280,9 +296,6 @@ void group_mark_membership_changed(struct group *group);
 void group_mark_freed(struct group *group);
 
 bool offset_record_replay(struct group_shard *shard, struct coordinator_record *record);
-/* Adds an offset commit record, or a tombstone if `value` is NULL. */
-void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
-                       const struct offset_commit_value *value);
 
 /* Deletes an empty group and its offsets, and frees it on success. The tombstones may span several
  * batches, so the deletion is not atomic. If the group has many offsets and the turn is over, it

@@ -1,5 +1,6 @@
 /* The groups of a shard, and the type of those that have no membership. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/withdrawal.h"
 #include "common/wire/messages/group_metadata_key.h"
 
 static struct group_summary summarize_simple(const struct group *group UNUSED)
@@ -48,13 +49,6 @@ struct group_shard *groups_find_shard_strict(struct groups *service, struct wire
                                              enum kafka_error *error)
 {
     return groups_find_shard(service, group_id.size > 0 ? group_id : WIRE_STR_NULL, error);
-}
-
-const struct image_topic *groups_find_topic(const struct groups *service, struct wire_str name)
-{
-    return service->image != NULL && name.size > 0
-               ? image_topic_by_text(service->image, name.data, (size_t)name.size)
-               : NULL;
 }
 
 struct group *group_find(struct group_shard *shard, struct wire_str id)
@@ -123,6 +117,9 @@ void group_finish_load(struct group *group)
     ASSERT(group->shard->base.state == SHARD_ACTIVE);
     bool was_loading = group->is_loading;
     group->is_loading = false;
+    if (was_loading && !group->type->summarize(group).empty) {
+        subscription_store_finish_load(group);
+    }
     if (was_loading && group->type->loaded != NULL) {
         group->type->loaded(group);
     }
@@ -134,6 +131,8 @@ void group_set_membership(struct group *group, const struct group_type *type, vo
         group->type->free(group, KAFKA_REBALANCE_IN_PROGRESS);
     }
     ASSERT(type != &simple_group_type || membership == NULL);
+    withdrawal_free(group);
+    group->subscriptions.updated_version = 0;
     group->type = type;
     group->membership = membership;
     group->was_dropped = false;
@@ -143,7 +142,7 @@ void group_set_membership(struct group *group, const struct group_type *type, vo
 void group_drop_membership(struct group *group)
 {
     group_set_membership(group, &simple_group_type, NULL);
-    group->was_dropped = group->offsets.count == 0;
+    group->was_dropped = group->offsets.count == 0 && group->subscriptions.entries == NULL;
     if (group->was_dropped && group->pin_count == 0) {
         group_free(group, KAFKA_NONE);
     }
@@ -171,6 +170,8 @@ void group_free(struct group *group, enum kafka_error error)
     }
     ASSERT(group->pin_count == 0);
     group_removal_end(group);
+    withdrawal_free(group);
+    subscription_store_free(group);
     offsets_free(&group->offsets);
     group_events_free(group);
     group_mark_freed(group);

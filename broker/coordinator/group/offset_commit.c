@@ -9,6 +9,8 @@
  * Source: Kafka's OffsetMetadataManager; KIP-447. */
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
+#include "broker/coordinator/group/recreated_topics.h"
+#include "broker/coordinator/group/subscriptions.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/env/history_event.h"
 #include "broker/metadata/held_topics.h"
@@ -23,25 +25,11 @@
 #include "common/wire/mirror.h"
 
 enum {
-    EXPIRING_OFFSET_VERSION = 1, /* The only OffsetCommitValue version with an expiry timestamp. */
-    /* OffsetCommitValue v4 carries the topic ID. Kafka 3.5 and later can read it. */
-    OFFSET_VALUE_VERSION = 4,
     /* Bounds on the size of an offset's record without its three strings. */
     RECORD_OVERHEAD_MIN_BYTES = 40,
     RECORD_OVERHEAD_MAX_BYTES = 128,
     INITIAL_RECORDS = 16,
-    PLACEHOLDER_EPOCH_DELAY_MS = 60000,
-    WARNING_INTERVAL_MS = 30000,
 };
-
-void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
-                       const struct offset_commit_value *value)
-{
-    bool expires = value != NULL && value->expire_timestamp > 0;
-    coordinator_batch_add(batch, RECORD_OFFSET_COMMIT, &wire_offset_commit_key, key,
-                          &wire_offset_commit_value,
-                          expires ? EXPIRING_OFFSET_VERSION : OFFSET_VALUE_VERSION, value);
-}
 
 bool offset_record_replay(struct group_shard *shard, struct coordinator_record *record)
 {
@@ -255,59 +243,6 @@ static void add_record(struct commit *commit, const struct offset_record *record
     }
 }
 
-/* Some clients send leader epoch 0 for "unknown", as Sarama does in AddMessageToTxn. If all their
- * commits were replaced, they would never make progress. A consumer of the deleted topic soon stops
- * committing its position there, so epoch 0 is accepted once the group has stayed at an offset
- * without an epoch for a while, and from then on. `old` is of the current topic, or NULL. */
-static bool is_placeholder_epoch(int32_t leader_epoch, const struct committed_offset *old,
-                                 int64_t now_ms)
-{
-    if (leader_epoch != 0 || old == NULL) {
-        return false;
-    }
-    return old->value.leader_epoch == 0 ||
-           (old->value.leader_epoch < 0 && now_ms - old->advanced_ms >= PLACEHOLDER_EPOCH_DELAY_MS);
-}
-
-/* Clients keep their positions by topic name. A consumer has read offsets 0 to 99 in leader epoch 3
- * when its topic is deleted, and the next topic of that name begins in epoch 4. The consumer
- * closes, and commits offset 100 with epoch 3. If that were stored, its group would skip the first
- * 100 new records, because librdkafka does not validate the epoch of a committed offset.
- *
- * An error would make the group apply auto.offset.reset, and could abort a transaction. The commit
- * therefore stores offset 0, at which the log began, or repeats the group's position in the new
- * topic if it has one. An admin tool is obeyed, because it may be importing offsets with the epochs
- * of another cluster. */
-static void discard_deleted_position(const struct commit *commit, const struct image_topic *topic,
-                                     int32_t partition, const struct committed_offset *old,
-                                     struct offset_commit_value *value)
-{
-    const struct image_partition *state = topic->partitions[partition];
-    if (old != NULL && (!old->has_value || !uuid_equal(&old->value.topic_id, &topic->id))) {
-        old = NULL;
-    }
-    if (state == NULL || value->offset <= 0 || value->leader_epoch < 0 ||
-        value->leader_epoch >= state->creation_epoch || commit->is_from_tool ||
-        is_placeholder_epoch(value->leader_epoch, old, value->commit_timestamp)) {
-        return;
-    }
-    struct offset_value kept = old != NULL ? old->value : (struct offset_value){.leader_epoch = -1};
-    struct groups *service = commit->service;
-    if (logger_limit_is_first(&service->deleted_position_warnings, env_now_ms(service->env),
-                              WARNING_INTERVAL_MS)) {
-        env_warn(service->env,
-                 "group %.*s committed offset %" PRId64 " of %s-%d with leader epoch %d, but the "
-                 "partition was created in epoch %d. That position belongs to a deleted topic, so "
-                 "offset %" PRId64
-                 " is stored instead; to choose another, run 'barnabas group reset'",
-                 MIN(commit->group_id.size, 255), commit->group_id.data, value->offset, topic->name,
-                 partition, value->leader_epoch, state->creation_epoch, kept.offset);
-    }
-    value->offset = kept.offset;
-    value->leader_epoch = kept.leader_epoch;
-    value->metadata = wire_str("");
-}
-
 /* Decides whether a mirror may replace `old`, which may be NULL. */
 static enum kafka_error check_mirrored_offset(const struct commit *commit,
                                               const struct image_topic *topic,
@@ -339,6 +274,16 @@ static enum kafka_error check_mirrored_offset(const struct commit *commit,
                : KAFKA_NONE;
 }
 
+/* An admin tool may be importing offsets with the leader epochs of another cluster. */
+static enum kafka_error check_position(const struct commit *commit, const struct image_topic *topic,
+                                       int32_t partition, int64_t offset, int32_t leader_epoch)
+{
+    return commit->needs_no_membership || commit->is_from_tool || commit->error != KAFKA_NONE
+               ? KAFKA_NONE
+               : recreated_topics_check_commit(commit->group, &commit->committer, topic, partition,
+                                               offset, leader_epoch);
+}
+
 /* Adds one partition's offset to the commit, and returns the partition's own error. */
 static enum kafka_error add_offset(struct commit *commit, const struct image_topic *topic,
                                    int32_t partition, int64_t offset, int32_t leader_epoch,
@@ -368,6 +313,7 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
     if (commit->mirror != NULL) {
         RETURN_IF_ERROR(check_mirrored_offset(commit, topic, old, now_ms));
     }
+    RETURN_IF_ERROR(check_position(commit, topic, partition, offset, leader_epoch));
     if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, old, topic, metadata)) {
         if (!commit->committer.transactional) {
             return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
@@ -385,7 +331,6 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
             commit->retention_ms >= 0 ? env_deadline_ms(now_ms, commit->retention_ms) : -1,
         .topic_id = topic->id,
         .is_mirrored = commit->mirror != NULL};
-    discard_deleted_position(commit, topic, partition, old, &value);
     if (commit->may_reset) {
         note_reset(commit, &key, old, value.offset);
     }
@@ -411,9 +356,31 @@ static void apply_records(const struct commit *commit, int64_t producer_id, int6
     }
 }
 
+/* These records have their own batches, because they must not be a part of a transaction. */
+static enum kafka_error write_subscriptions(const struct commit *commit)
+{
+    struct coordinator_batch batch = coordinator_batch_of(commit->batch.shard);
+    batch.account = commit->account;
+    const char *last_name = NULL;
+    FOR_EACH_ITEM(record, commit->records) {
+        if (record->key.topic.data != last_name) {
+            subscriptions_note_commit(&batch, commit->group, commit->group_id,
+                                      groups_find_topic(commit->service, record->key.topic));
+            last_name = record->key.topic.data;
+        }
+        if (coordinator_batch_is_full(&batch)) {
+            RETURN_IF_ERROR(coordinator_append(&batch));
+        }
+    }
+    return coordinator_append(&batch);
+}
+
 static enum kafka_error write_records(struct commit *commit)
 {
     struct coordinator_batch *batch = &commit->batch;
+    if (commit->has_new_offset) {
+        RETURN_IF_ERROR(write_subscriptions(commit));
+    }
     /* These commits are appended and replayed, because apply_records() cannot create a group, apply
      * the copies of held offsets, or drop the fields that a record with an expiry time lacks. */
     if (commit->group == NULL || batch->builder.count > 0 || commit->retention_ms >= 0) {
@@ -530,7 +497,7 @@ void group_offset_commit(struct groups *service, struct coordinator_call *call)
                             .group_id = request->group_id,
                             .committer = {request->member_id, request->group_instance_id,
                                           request->generation_id_or_member_epoch, call->api_version,
-                                          false},
+                                          false, call->connected_ms},
                             .uses_topic_ids = call->api_version >= 10,
                             .has_group_errors = call->api_version >= 9,
                             .retention_ms = request->retention_time_ms,
@@ -563,7 +530,7 @@ void group_txn_offset_commit(struct groups *service, struct coordinator_call *ca
                             .group_id = request->group_id,
                             .committer = {request->member_id, request->group_instance_id,
                                           request->generation_id_or_member_epoch, call->api_version,
-                                          true},
+                                          true, call->connected_ms},
                             .uses_topic_ids = call->api_version >= 6,
                             .has_group_errors = call->api_version >= 6,
                             .retention_ms = -1,

@@ -2,6 +2,7 @@
  */
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
+#include "broker/coordinator/group/subscriptions.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/env/audit.h"
 #include "broker/metadata/stored_tables.h"
@@ -28,7 +29,7 @@ struct offset_filter {
     bool (*offset)(void *ctx, const struct committed_offset *offset);
     void *ctx;
     /* The offsets leave memory even if their tombstones are rejected. The next coordinator then
-     * deletes them again. */
+     * deletes them again. This is for the offsets of deleted topics. */
     bool force;
 };
 
@@ -69,6 +70,9 @@ static void delete_in_topic(struct deletion *d, const struct topic_offsets *topi
         if (d->filter.offset != NULL && !d->filter.offset(d->filter.ctx, topic->partitions[j])) {
             continue;
         }
+        if (d->filter.force) {
+            subscriptions_note_deleted_topic(&d->batch, d->group, name, topic->partitions[j]);
+        }
         if (d->error == KAFKA_NONE) {
             offset_record_add(&d->batch, &key, NULL);
         }
@@ -76,7 +80,8 @@ static void delete_in_topic(struct deletion *d, const struct topic_offsets *topi
             offsets_remove(&d->group->offsets, name, key.partition);
         }
         if (coordinator_batch_is_full(&d->batch)) {
-            d->error = coordinator_append(&d->batch);
+            enum kafka_error error = coordinator_append(&d->batch);
+            d->error = d->error != KAFKA_NONE ? d->error : error;
         }
     }
 }
@@ -100,7 +105,11 @@ static enum kafka_error delete_offsets(struct group *group, struct offset_filter
     for (; i >= 0 && !position->is_set; i--, last = INT32_MAX) {
         delete_in_topic(&d, group->offsets.topics[i], last);
     }
-    return d.error != KAFKA_NONE ? d.error : coordinator_append(&d.batch);
+    if (d.error != KAFKA_NONE) {
+        coordinator_batch_discard(&d.batch);
+        return d.error;
+    }
+    return coordinator_append(&d.batch);
 }
 
 static enum kafka_error warn_if_failed(const struct group *group, enum kafka_error error)
@@ -119,6 +128,9 @@ enum kafka_error group_remove(struct group *group, bool *finished)
     enum kafka_error error = delete_offsets(group, (struct offset_filter){0}, &position);
     bytes_free(&position.topic);
     *finished = error != KAFKA_NONE || !position.is_set;
+    if (error == KAFKA_NONE && *finished) {
+        error = subscriptions_expire(group, NULL, INT64_MAX);
+    }
     if (error == KAFKA_NONE && *finished) {
         struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
         group->type->add_tombstones(group, &batch);
@@ -149,6 +161,16 @@ struct offset_deletion {
     enum kafka_error error;
 };
 
+/* The partition's offset, or its start as a newborn partition, is being deleted. */
+static void forget_birth(struct offset_deletion *d, const struct image_topic *topic,
+                         int32_t partition)
+{
+    if (d->error == KAFKA_NONE && subscriptions_is_newborn(d->group, topic, partition)) {
+        subscriptions_forget_births(&d->batch, d->group, topic);
+        d->error = coordinator_append(&d->batch);
+    }
+}
+
 /* Returns false if the slice ends within the topic. */
 static bool delete_partitions(struct offset_deletion *d,
                               const struct offset_delete_request_topic *in,
@@ -164,6 +186,7 @@ static bool delete_partitions(struct offset_deletion *d,
             return false;
         }
         int32_t partition = in->partitions.items[d->partition_index].partition_index;
+        forget_birth(d, in_use ? NULL : topic, partition);
         struct committed_offset *offset =
             in_use || d->group == NULL ? NULL
                                        : offsets_find(&d->group->offsets, in->name, partition);
@@ -298,6 +321,17 @@ static bool is_expired(void *ctx, const struct committed_offset *offset)
     return expired;
 }
 
+/* A group between two runs keeps its subscriptions, also those in which it has never committed. */
+static void expire_subscriptions(struct group *group, const struct group_summary *summary,
+                                 const struct expiry *expiry,
+                                 const struct offset_position *position)
+{
+    if (!position->is_set && (!summary->empty || summary->emptied_ms <= expiry->cutoff_ms)) {
+        warn_if_failed(group,
+                       subscriptions_expire(group, &expiry->subscribed, MAX(expiry->cutoff_ms, 0)));
+    }
+}
+
 /* Deletes the expired offsets of unsubscribed topics, and an empty group with its last offset. */
 static void expire_group(struct group *group, struct offset_position *position)
 {
@@ -314,11 +348,13 @@ static void expire_group(struct group *group, struct offset_position *position)
     if (list_subscriptions(group, &expiry.subscribed)) {
         struct offset_filter filter = {is_unsubscribed, is_expired, &expiry, false};
         warn_if_failed(group, delete_offsets(group, filter, position));
+        expire_subscriptions(group, &summary, &expiry, position);
     } else {
         position->is_set = false;
     }
     string_set_free(&expiry.subscribed);
-    bool delete_group = summary.empty && group->offsets.count == 0;
+    bool delete_group = summary.empty && group->offsets.count == 0 &&
+                        !subscriptions_await_topic(group, expiry.cutoff_ms);
     if (expiry.expired_count > 0 || delete_group) {
         env_info(service->env, "group %s: deleting %lld expired offsets%s", group->id,
                  (long long)expiry.expired_count, delete_group ? " and the empty group" : "");

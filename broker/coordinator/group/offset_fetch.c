@@ -3,10 +3,15 @@
  * offset -1 without an error. The response does not wait for pending writes. A large request runs
  * in slices, and reads each partition at a moment of its own.
  *
+ * A partition that is newborn for the group (subscriptions.h) and has no offset gives its log start
+ * offset. That is not stored, so it is never out of range, and reading it changes nothing.
+ *
  * The response waits until the leadership is confirmed (offset_confirmation.h). */
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
+#include "broker/coordinator/group/log_starts.h"
 #include "broker/coordinator/group/offset_confirmation.h"
+#include "broker/coordinator/group/subscriptions.h"
 #include "broker/metadata/restores.h"
 #include "common/wire/messages/offset_fetch.h"
 
@@ -38,6 +43,8 @@ struct group_position {
 struct fetch {
     struct group_loop loop;
     struct group_position at;
+    struct coordinator_call *call;
+    struct log_starts starts;
     struct string_set sent_metadata; /* See is_first_metadata. */
     /* These are valid during one slice. Before version 2, each partition repeats `error`. */
     struct group_shard *shard;
@@ -63,8 +70,23 @@ static bool is_first_metadata(struct fetch *fetch, int32_t partition)
     return string_set_add(&fetch->sent_metadata, text);
 }
 
-/* Returns the group's committed offset for one partition of the current topic. */
-static fetched_offset lookup_offset(struct coordinator_call *call, int32_t partition)
+/* An offset is hidden if it belongs to an earlier topic with the same name. Both may be NULL. */
+static bool is_visible(const struct committed_offset *offset, const struct image_topic *topic)
+{
+    return offset != NULL && offset->has_value && !held_offsets_is_hidden(offset, topic);
+}
+
+/* Returns the error with which a client asks for a partition again. */
+static enum kafka_error retry_error(const struct coordinator_call *call)
+{
+    return call->api_version >= 7 ? KAFKA_UNSTABLE_OFFSET_COMMIT
+                                  : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+/* Returns the group's committed offset for one partition of the current topic. Sets *is_missing if
+ * there is neither an offset nor an error. */
+static fetched_offset lookup_offset(struct coordinator_call *call, int32_t partition,
+                                    bool *is_missing)
 {
     const struct offset_fetch_request *request = call->request;
     struct fetch *fetch = call->state;
@@ -79,24 +101,21 @@ static fetched_offset lookup_offset(struct coordinator_call *call, int32_t parti
     /* The topic is being restored, and the group's offsets may not have arrived yet. A consumer
      * that got no offset now would apply auto.offset.reset, and never ask again. */
     if (current != NULL && restores_is_pending(fetch->loop.service->image, &current->id)) {
-        found.error_code = call->api_version >= 7 ? KAFKA_UNSTABLE_OFFSET_COMMIT
-                                                  : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        found.error_code = retry_error(call);
         return found;
     }
     const struct committed_offset *offset =
         fetch->group != NULL ? offsets_find(&fetch->group->offsets, topic, partition) : NULL;
-    if (offset == NULL) {
-        return found;
-    }
     /* The group has offset 100, and an open transaction has written 200. A consumer that resumed at
      * 100 would repeat that transaction's work if it commits
      * (tests/scenarios/coordinator/aborted-offsets.txt). */
-    if (require_stable && offset->pending != NULL) {
+    if (require_stable && offset != NULL && offset->pending != NULL) {
         found.error_code = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;
     }
-    if (held_offsets_is_hidden(offset, current)) {
-        return found; /* The offset belongs to an earlier topic with the same name. */
+    if (!is_visible(offset, current)) {
+        *is_missing = true;
+        return found;
     }
     found.committed_offset = offset->value.offset;
     found.committed_leader_epoch = offset->value.leader_epoch;
@@ -105,6 +124,26 @@ static fetched_offset lookup_offset(struct coordinator_call *call, int32_t parti
         found.metadata = coordinator_call_str(call, offset->value.metadata);
     }
     return found;
+}
+
+/* Adds to a topic's listed partitions those that are newborn, so that tools see their lag, and
+ * mirrors and backups copy where the group starts. If any is newborn, the last one is. */
+static void add_newborn_partitions(struct coordinator_call *call, const struct image_topic *known)
+{
+    struct fetch *fetch = call->state;
+    struct requested_topic *topic = &fetch->at.topic;
+    if (!subscriptions_is_newborn(fetch->group, known, known->partition_count - 1)) {
+        return;
+    }
+    int32_t *partitions = arena_array(call->arena, (size_t)known->partition_count, sizeof(int32_t));
+    topic->partitions = partitions;
+    topic->count = 0;
+    for (int32_t i = 0; i < known->partition_count; i++) {
+        if (is_visible(offsets_find(&fetch->group->offsets, topic->name, i), known) ||
+            subscriptions_is_newborn(fetch->group, known, i)) {
+            partitions[topic->count++] = i;
+        }
+    }
 }
 
 /* Moves to the next topic for which the group has entries. Returns false if there is none. A topic
@@ -131,12 +170,14 @@ static bool next_stored_topic(struct coordinator_call *call)
     }
     int32_t *partitions = arena_array(arena, (size_t)stored->count, sizeof *partitions);
     for (int32_t j = 0; j < stored->count; j++) {
-        if (stored->partitions[j]->has_value &&
-            !held_offsets_is_hidden(stored->partitions[j], known)) {
+        if (is_visible(stored->partitions[j], known)) {
             partitions[topic->count++] = stored->partitions[j]->partition;
         }
     }
     topic->partitions = partitions;
+    if (topic->count > 0 && known != NULL) {
+        add_newborn_partitions(call, known);
+    }
     topic->topic_id = known != NULL ? known->id : uuid_zero();
     return true;
 }
@@ -198,20 +239,47 @@ static bool begin_next_topic(struct coordinator_call *call)
     return true;
 }
 
+/* Fills in where the group starts in a partition for which it has no offset. */
+static void find_start(struct coordinator_call *call, int32_t partition, int64_t *offset,
+                       enum kafka_error *error)
+{
+    struct fetch *fetch = call->state;
+    const struct image_topic *topic = groups_find_topic(fetch->loop.service, fetch->at.topic.name);
+    if (subscriptions_is_newborn(fetch->group, topic, partition)) {
+        /* Offset -1 would make a consumer skip. A listing is more useful with it than failed. */
+        bool is_listing = fetch->at.requested_count < 0;
+        *error = is_listing ? KAFKA_NONE : retry_error(call);
+        log_starts_request(&fetch->starts, topic, partition, !is_listing, offset, error);
+    } else if (subscriptions_is_ahead_of_image(fetch->group, fetch->at.topic.name, partition)) {
+        *offset = 0;
+    }
+}
+
 static void fetch_next_partition(struct coordinator_call *call)
 {
     struct offset_fetch_response *response = call->response;
     struct fetch *fetch = call->state;
     int32_t index = fetch->at.next_partition++;
-    fetched_offset found = lookup_offset(call, fetch->at.topic.partitions[index]);
+    bool is_missing = false;
+    fetched_offset found = lookup_offset(call, fetch->at.topic.partitions[index], &is_missing);
+    int64_t *offset;
+    enum kafka_error *error;
     if (call->api_version < 8) {
-        response->topics.items[response->topics.count - 1].partitions.items[index] =
-            (struct offset_fetch_response_partition){found.partition_index, found.committed_offset,
-                                                     found.committed_leader_epoch, found.metadata,
-                                                     found.error_code};
+        auto out = &response->topics.items[response->topics.count - 1].partitions.items[index];
+        *out = (struct offset_fetch_response_partition){
+            found.partition_index, found.committed_offset, found.committed_leader_epoch,
+            found.metadata, found.error_code};
+        offset = &out->committed_offset;
+        error = &out->error_code;
     } else {
         struct offset_fetch_response_group *group = &response->groups.items[fetch->loop.index];
-        group->topics.items[group->topics.count - 1].partitions.items[index] = found;
+        fetched_offset *out = &group->topics.items[group->topics.count - 1].partitions.items[index];
+        *out = found;
+        offset = &out->committed_offset;
+        error = &out->error_code;
+    }
+    if (is_missing) {
+        find_start(call, found.partition_index, offset, error);
     }
 }
 
@@ -278,7 +346,8 @@ static bool fetch_group(struct coordinator_call *call)
     struct group_position *at = &fetch->at;
     bool has_more = call->api_version < 8 ? open_group_before_v8(call) : open_group(call);
     at->started = true;
-    for (int32_t items = 1; has_more; items++) {
+    for (int32_t items = 1; has_more && fetch->starts.pending_count < LOG_STARTS_PENDING_MAX;
+         items++) {
         if (items % ITEMS_PER_CHECK == 0 && scheduler_turn_is_over(fetch->loop.service->env)) {
             return false;
         }
@@ -288,6 +357,10 @@ static bool fetch_group(struct coordinator_call *call)
             has_more = begin_next_topic(call);
         }
     }
+    if (fetch->starts.pending_count > 0) {
+        fetch->loop.is_suspended = true;
+        return false;
+    }
     if (fetch->error == KAFKA_NONE) {
         offset_confirmation_await(call, &fetch->shard->base, fetch->loop.index);
     }
@@ -295,9 +368,18 @@ static bool fetch_group(struct coordinator_call *call)
     return true;
 }
 
+static void on_starts_known(struct log_starts *starts)
+{
+    struct fetch *fetch = CONTAINER_OF(starts, struct fetch, starts);
+    if (fetch->loop.is_suspended) {
+        coordinator_call_yield(fetch->call, fetch->loop.service->env, group_loop_run);
+    }
+}
+
 static void free_fetch(struct coordinator_call *call)
 {
     struct fetch *fetch = call->state;
+    log_starts_cancel(&fetch->starts);
     string_set_free(&fetch->sent_metadata);
     string_set_free(&fetch->loop.seen);
 }
@@ -309,8 +391,11 @@ void group_offset_fetch(struct groups *service, struct coordinator_call *call)
     if (call->api_version >= 8) {
         ALLOC_ITEMS(call->arena, response->groups, request->groups.count);
     }
-    group_loop_new(service, call, sizeof(struct fetch),
-                   call->api_version >= 8 ? request->groups.count : 1, fetch_group);
+    struct fetch *fetch =
+        group_loop_new(service, call, sizeof *fetch,
+                       call->api_version >= 8 ? request->groups.count : 1, fetch_group);
+    fetch->call = call;
+    log_starts_init(&fetch->starts, service, on_starts_known);
     call->cancel = free_fetch;
     group_loop_run(call);
 }

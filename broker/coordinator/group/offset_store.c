@@ -1,5 +1,12 @@
 #include "broker/coordinator/group/offset_store.h"
+#include "broker/coordinator/group/group_internal.h"
 #include "common/base/cpu_cache.h"
+
+enum {
+    EXPIRING_OFFSET_VERSION = 1, /* The only OffsetCommitValue version with an expiry timestamp. */
+    /* OffsetCommitValue v4 carries the topic ID. Kafka 3.5 and later can read it. */
+    OFFSET_VALUE_VERSION = 4,
+};
 
 struct open_txn {
     int64_t producer_id;
@@ -469,4 +476,13 @@ void pending_offsets_free(struct pending_offsets *pending)
     while (pending->open_txns != NULL) {
         pending_offsets_end_txn(pending, pending->open_txns->producer_id, false, 0);
     }
+}
+
+void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
+                       const struct offset_commit_value *value)
+{
+    bool expires = value != NULL && value->expire_timestamp > 0;
+    coordinator_batch_add(batch, RECORD_OFFSET_COMMIT, &wire_offset_commit_key, key,
+                          &wire_offset_commit_value,
+                          expires ? EXPIRING_OFFSET_VERSION : OFFSET_VALUE_VERSION, value);
 }

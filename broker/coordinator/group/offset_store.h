@@ -118,3 +118,7 @@ struct group_offsets *pending_offsets_discard_lingering(struct pending_offsets *
 void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark);
 /* Frees `pending`, after the offsets of all its groups have been freed. */
 void pending_offsets_free(struct pending_offsets *pending);
+
+/* Adds an offset commit record, or a tombstone if `value` is NULL. */
+void offset_record_add(struct coordinator_batch *batch, const struct offset_commit_key *key,
+                       const struct offset_commit_value *value);

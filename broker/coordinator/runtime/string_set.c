@@ -24,6 +24,13 @@ bool string_set_add(struct string_set *set, struct wire_str name)
     return true;
 }
 
+struct wire_str string_set_next(const struct string_set_entry **entry)
+{
+    const UT_hash_handle *handle = &(*entry)->hh;
+    *entry = handle->next;
+    return (struct wire_str){handle->key, (int32_t)handle->keylen};
+}
+
 void string_set_free(struct string_set *set)
 {
     HASH_CLEAR(hh, set->entries);

@@ -411,9 +411,12 @@ static void on_offset_fetched(struct call *call, const struct client_result *res
     int64_t lowest = g->unknown_commit > 0 && g->unknown_commit < g->acked_commit
                          ? g->unknown_commit
                          : g->acked_commit;
+    /* Without an offset, a group starts at 0 in a topic that was born while it had the name. */
+    const struct image_partition *partition = image_partition_of(image_of(w), &g->id, 0);
+    bool is_start = offset == 0 && (partition == NULL || partition->birth_ms != 0);
     if ((lowest > 0 && offset < lowest &&
          !is_unclean_since(w, TXN_OFFSETS_TOPIC, g->commit_epoch)) ||
-        (offset >= 0 && offset / OFFSETS_PER_GENERATION != g - w->generations)) {
+        (offset >= 0 && !is_start && offset / OFFSETS_PER_GENERATION != g - w->generations)) {
         report_violation(&w->actor.simulation->status,
                          "undelete: the group's offset is %" PRId64 ", but %" PRId64
                          " was committed",

@@ -3,6 +3,7 @@
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/classic_join.h"
 #include "broker/coordinator/group/classic_sync.h"
+#include "broker/coordinator/group/consumer/consumer_withdrawal.h"
 #include "broker/coordinator/group/consumer/embedded_protocol.h"
 #include "broker/coordinator/group/consumer/migration.h"
 #include "common/wire/messages/heartbeat.h"
@@ -194,7 +195,7 @@ static enum kafka_error heartbeat(struct modern_member *member, struct coordinat
     }
     enum reconciliation_state state = member->current.state;
     bool can_progress = member->current.epoch < group->assignment_epoch ||
-                        state == MEMBER_REVOKING ||
+                        state == MEMBER_REVOKING || consumer_withdrawal_awaits(member) ||
                         (state == MEMBER_AWAITING_RELEASE && !modern_member_is_blocked(member));
     return can_progress ? request_rejoin(member) : KAFKA_NONE;
 }

@@ -2,6 +2,7 @@
  * offsets. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
 
+#include "broker/coordinator/group/consumer/consumer_withdrawal.h"
 #include "broker/coordinator/group/consumer/migration.h"
 #include "common/wire/messages/consumer_group_current_member_assignment_value.h"
 #include "common/wire/messages/consumer_group_metadata_value.h"
@@ -80,6 +81,7 @@ const struct modern_protocol consumer_protocol = {
              .summarize = modern_group_summarize,
              .check_commit = modern_group_check_commit,
              .add_tombstones = modern_group_add_tombstones,
+             .withdrawal = &consumer_withdrawal_protocol,
              .replay = modern_record_replay,
              .check_commit_partition = check_commit_partition,
              .check_fetch = modern_group_check_fetch,

@@ -1,6 +1,5 @@
 #include "broker/coordinator/group/consumer/embedded_protocol.h"
 
-#include "common/wire/messages/consumer_protocol_assignment.h"
 #include "common/wire/messages/consumer_protocol_subscription.h"
 
 static int16_t read_version(const struct wire_message *schema, struct wire_in *in)
@@ -18,6 +17,29 @@ static bool decode(const struct wire_message *schema, struct wire_bytes bytes, s
     struct wire_in in = wire_in_of(bytes.data, (size_t)bytes.size);
     int16_t version = read_version(schema, &in);
     return version >= 0 && wire_decode(schema, version, &in, out, arena) == ERR_NONE;
+}
+
+bool embedded_assignment_read(struct wire_bytes bytes, struct arena *arena,
+                              struct embedded_assignment *out)
+{
+    if (!decode(&wire_consumer_protocol_assignment, bytes, arena, &out->value)) {
+        return false;
+    }
+    struct wire_in in = wire_in_of(bytes.data, (size_t)bytes.size);
+    out->version = read_version(&wire_consumer_protocol_assignment, &in);
+    return true;
+}
+
+struct wire_bytes embedded_assignment_write(const struct embedded_assignment *assignment,
+                                            struct arena *arena)
+{
+    LOCAL_WIRE_OUT(out);
+    wire_put_i16(&out, assignment->version);
+    enum err error = wire_encode(&wire_consumer_protocol_assignment, assignment->version,
+                                 &assignment->value, &out);
+    ASSERT(error == ERR_NONE);
+    return (struct wire_bytes){arena_dup(arena, out.bytes.data, out.bytes.size),
+                               (int32_t)out.bytes.size};
 }
 
 static void add_existing(const struct image_topic *topic, const int32_t *partitions, int32_t count,
@@ -86,15 +108,7 @@ struct wire_bytes embedded_assignment_encode(const struct modern_member *member,
         consumer_metadata(member)->classic_member_metadata->supported_protocols.items[0].metadata;
     struct wire_in in = wire_in_of(subscription.data, (size_t)subscription.size);
     int16_t version = read_version(&wire_consumer_protocol_assignment, &in);
-    version = version > 0 ? version : 0;
-    struct wire_out out = {0};
-    wire_put_i16(&out, version);
-    enum err error = wire_encode(&wire_consumer_protocol_assignment, version, &value, &out);
-    ASSERT(error == ERR_NONE);
-    struct wire_bytes bytes = {arena_dup(arena, out.bytes.data, out.bytes.size),
-                               (int32_t)out.bytes.size};
-    wire_out_free(&out);
-    return bytes;
+    return embedded_assignment_write(&(struct embedded_assignment){MAX(version, 0), value}, arena);
 }
 
 const struct wire_bytes *embedded_subscription_for(const struct modern_member *member,

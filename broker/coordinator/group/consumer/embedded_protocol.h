@@ -4,6 +4,18 @@
 
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "common/base/prelude.h"
+#include "common/wire/messages/consumer_protocol_assignment.h"
+
+struct embedded_assignment {
+    int16_t version;
+    struct consumer_protocol_assignment value;
+};
+
+/* These convert an assignment as it is. The first returns false for malformed bytes. */
+bool embedded_assignment_read(struct wire_bytes bytes, struct arena *arena,
+                              struct embedded_assignment *out);
+struct wire_bytes embedded_assignment_write(const struct embedded_assignment *assignment,
+                                            struct arena *arena);
 
 /* Partitions that do not exist are left out. The decoders return false, and add nothing, for
  * malformed bytes. */

@@ -178,7 +178,8 @@ void modern_heartbeat_respond(const struct modern_heartbeat *h, enum kafka_error
 int32_t modern_heartbeat_interval_ms(const struct modern_group *group)
 {
     int32_t interval_ms = modern_group_timing(group).heartbeat_interval_ms;
-    bool is_imminent = group->job != NULL && group->assignment_epoch < group->epoch;
+    bool is_imminent = (group->job != NULL && group->assignment_epoch < group->epoch) ||
+                       group->base->withdrawal != NULL;
     return is_imminent && interval_ms > JOB_POLL_INTERVAL_MS ? JOB_POLL_INTERVAL_MS : interval_ms;
 }
 

@@ -1,6 +1,7 @@
 /* Adds, updates and removes the members of groups. A change that calls for a new
  * assignment raises the group epoch in the same batch. */
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "broker/coordinator/group/subscriptions.h"
 #include "common/wire/messages/join_group.h"
 
 static enum member_change compare_profiles(const struct member_profile *a,
@@ -148,6 +149,9 @@ static enum kafka_error remove_members(struct modern_group *group,
         modern_write_assignment_epoch(&batch, group->epoch + 1, 0);
     }
     enum kafka_error error = modern_append(&batch);
+    if (error == KAFKA_NONE && group->members == NULL) {
+        subscriptions_end_run(group->base);
+    }
     if (error == KAFKA_NONE) {
         group->base->events.rebalance_count += group->members == NULL; /* No target follows. */
         (void)modern_group_check_topics(group, true); /* The next heartbeat retries a failure. */

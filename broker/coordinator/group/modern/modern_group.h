@@ -379,7 +379,8 @@ bool topic_names_equal(struct name_list a, struct name_list b);
 int topic_names_compare(const void *left, const void *right);
 /* Returns the result of the protocol's matched_topics, or an empty list. */
 struct name_list modern_member_matches(const struct modern_member *member);
-/* Tests whether the topic exists, and the member subscribes to it by name or by pattern. */
+/* Tests whether the topic exists and is not withdrawn (withdrawal.h), and the member subscribes to
+ * it by name or by pattern. */
 bool modern_member_subscribes_to(const struct modern_member *member, const struct uuid *topic_id);
 
 /* target_assignment.c */

@@ -20,6 +20,7 @@ void modern_index_topics(struct modern_group *group, struct name_list names, int
     for (int32_t i = 0; i < names.count; i++) {
         if (modern_index_key(group, &group->topics, names.items[i], delta)) {
             group->hashed_version = 0;
+            group->base->subscriptions.updated_version = 0;
         }
     }
 }

@@ -1,5 +1,6 @@
 /* The lists of topic names to which members subscribe. */
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "broker/coordinator/group/withdrawal.h"
 
 int topic_names_compare(const void *left, const void *right)
 {
@@ -45,6 +46,7 @@ struct name_list modern_member_matches(const struct modern_member *member)
 bool modern_member_subscribes_to(const struct modern_member *member, const struct uuid *topic_id)
 {
     const struct image_topic *topic = image_topic_by_id(member->group->service->image, topic_id);
-    return topic != NULL && (contains(member->profile.topics, wire_str(topic->name)) ||
-                             contains(modern_member_matches(member), wire_str(topic->name)));
+    return topic != NULL && !withdrawal_covers(member->group->base, wire_str(topic->name)) &&
+           (contains(member->profile.topics, wire_str(topic->name)) ||
+            contains(modern_member_matches(member), wire_str(topic->name)));
 }

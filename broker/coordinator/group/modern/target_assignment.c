@@ -11,6 +11,7 @@
  * Source: KIP-848, KIP-1101. */
 #include "broker/coordinator/group/modern/assignment_plan.h"
 #include "broker/coordinator/group/modern/metadata_hash.h"
+#include "broker/coordinator/group/recreated_topics.h"
 #include "broker/env/client_job.h"
 
 /* The cost of a member and of a topic, where a partition or one member's subscription costs 1. */
@@ -251,6 +252,9 @@ void modern_group_cancel_job(struct modern_group *group)
 enum kafka_error modern_group_update_target(struct modern_group *group,
                                             struct scheduler_client *client)
 {
+    if (group->members != NULL) {
+        recreated_topics_update(group->base);
+    }
     int64_t now_ms = env_timestamp_ms(group->service->env);
     int64_t last_ms = group->assignment_timestamp_ms;
     bool is_outdated = group->assignment_epoch < group->epoch;

@@ -182,7 +182,7 @@ def leave_group(s):
 @generator('OffsetCommit', Changes.GROUPS, groups=7)
 def offset_commit(s):
     def partition(index):
-        # A recreated topic can begin in any leader epoch below 10, and a lower one would store offset 0 (compatibility.md).
+        # A recreated topic can begin in any leader epoch below 10, and a lower one can be refused (compatibility.md).
         return dict(PartitionIndex=index, CommittedOffset=s.usually(s.randrange(100), -1, -2, INT64_MAX), CommittedLeaderEpoch=s.pick(-1, 10, 15, -2),
                     CommittedMetadata=s.usually(s.pick('', None, 'text', 'a\0b'), 'x' * 4096, 'x' * 4097, 'é' * 4096, '\U0001f600' * 2049))
 

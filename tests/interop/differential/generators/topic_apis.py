@@ -43,8 +43,9 @@ def delete_topics(s):
     topics = maybe_repeat(s, pick_topics(s))
     s.send(TopicNames=[topic.name for topic in topics], Topics=[reference(topic) for topic in topics], TimeoutMs=TIMEOUT_MS)
     if not s.topics:
-        # Requests for logs carry leader epochs, which a recreated topic does not start at 0 (corner-cases.md). The other families reuse names.
-        create_topic(s, 'a%d' % len(s.deleted_topics) if s.family == 'logs' else 'a', 2)
+        # Requests for logs carry leader epochs, which a recreated topic does not start at 0 (corner-cases.md), and a group starts
+        # at a recreated topic's beginning (compatibility.md). The other families reuse names.
+        create_topic(s, 'a%d' % len(s.deleted_topics) if s.family in ('logs', 'groups') else 'a', 2)
 
 
 @generator('CreatePartitions', Changes.METADATA, admin=4, logs=0.2)

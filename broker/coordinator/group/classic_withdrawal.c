@@ -1,0 +1,90 @@
+#include "broker/coordinator/group/classic_withdrawal.h"
+
+#include "broker/coordinator/group/consumer/embedded_protocol.h"
+#include "broker/coordinator/group/recreated_topics.h"
+#include "broker/coordinator/group/subscriptions.h"
+#include "broker/coordinator/group/withdrawal.h"
+
+/* Kafka Streams lists its tasks in the user data of an assignment, and stops if the partitions do
+ * not match them. */
+static bool is_supported(const struct group *base)
+{
+    const struct classic_group *group = base->membership;
+    return str_equal(group->protocol_type, "consumer") &&
+           !str_equal(group->protocol_name, "stream");
+}
+
+static bool may_have_positions(const struct member *member)
+{
+    const struct withdrawal *withdrawal = member->group->base->withdrawal;
+    bool is_later = member->joined_ms != 0 && member->connected_ms > withdrawal->cause_ms;
+    return !is_later && member->released_serial != withdrawal->serial;
+}
+
+static bool have_all_released(const struct classic_group *group)
+{
+    return LIST_FIND(member, &group->members, const struct member, node,
+                     may_have_positions(member)) == NULL;
+}
+
+/* The withdrawal ends only at the leader's SyncGroup. If it ended in a stable group, and the
+ * coordinator failed before the next rebalance, its successor would load an assignment without the
+ * partitions, and no reason to change it. */
+static bool is_released(const struct group *base)
+{
+    const struct classic_group *group = base->membership;
+    return group->state == GROUP_COMPLETING_REBALANCE && have_all_released(group);
+}
+
+const struct withdrawal_protocol classic_withdrawal_protocol = {.is_supported = is_supported,
+                                                                .is_released = is_released};
+
+struct wire_bytes classic_withdrawal_filter(struct classic_group *group,
+                                            struct wire_bytes assignment, struct arena *arena)
+{
+    struct embedded_assignment decoded;
+    if (group->base->subscriptions.entries == NULL ||
+        !embedded_assignment_read(assignment, arena, &decoded)) {
+        return assignment;
+    }
+    auto topics = &decoded.value.assigned_partitions;
+    int32_t kept = 0;
+    FOR_EACH_ITEM(topic, *topics) {
+        subscriptions_note_assigned(group->base, topic->topic, topic->partitions.items,
+                                    topic->partitions.count);
+        if (withdrawal_covers(group->base, topic->topic)) {
+            continue;
+        }
+        topics->items[kept++] = *topic;
+        if (topic->partitions.count > 0) {
+            recreated_topics_note_assigned(group->base, topic->topic);
+        }
+    }
+    if (kept >= topics->count) {
+        return assignment;
+    }
+    topics->count = kept;
+    return embedded_assignment_write(&decoded, arena);
+}
+
+void classic_withdrawal_note_sync(struct member *member, const struct coordinator_call *call)
+{
+    member->synced_serial = member->group->withdrawn_serial;
+    member->synced_connected_ms = call->connected_ms;
+}
+
+/* A member that missed the SyncGroup response would rejoin with its positions. It would do so on a
+ * new connection, because a response is lost only with its connection. */
+void classic_withdrawal_note_request(struct member *member, const struct coordinator_call *call)
+{
+    if (call->api_key == WIRE_HEARTBEAT || call->connected_ms == member->synced_connected_ms) {
+        member->released_serial = member->synced_serial;
+    }
+}
+
+bool classic_withdrawal_needs_rebalance(const struct classic_group *group)
+{
+    const struct withdrawal *withdrawal = group->base->withdrawal;
+    return withdrawal != NULL &&
+           (group->withdrawn_serial != withdrawal->serial || have_all_released(group));
+}

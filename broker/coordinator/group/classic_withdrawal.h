@@ -1,0 +1,20 @@
+/* A withdrawal (withdrawal.h) in a classic group of consumers. It takes two rebalances. In the
+ * first, the coordinator removes the withdrawn topics from the leader's assignment. The second
+ * begins once every member has shown that it received its part, and hands them out again. */
+#pragma once
+
+#include "broker/coordinator/group/classic_group.h"
+
+extern const struct withdrawal_protocol classic_withdrawal_protocol;
+
+/* Returns a member's assignment from the leader's SyncGroup, without the withdrawn topics. The
+ * result is `assignment` itself or lies in `arena`. It also notes what was assigned before
+ * the image had it (subscriptions.h, recreated_topics.h). */
+struct wire_bytes classic_withdrawal_filter(struct classic_group *group,
+                                            struct wire_bytes assignment, struct arena *arena);
+/* Call this when a member is sent its assignment, on the connection of `call`. */
+void classic_withdrawal_note_sync(struct member *member, const struct coordinator_call *call);
+/* Call this for a member's Heartbeat in a stable group, and for its JoinGroup. */
+void classic_withdrawal_note_request(struct member *member, const struct coordinator_call *call);
+/* Returns true if a stable group must rebalance for its withdrawal to go on. */
+bool classic_withdrawal_needs_rebalance(const struct classic_group *group);

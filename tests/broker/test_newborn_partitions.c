@@ -1,0 +1,605 @@
+/* Where a group starts in a partition that was born while it subscribed, and how it takes a
+ * recreated topic from its members. Apache Kafka 4.4.0 returns offset -1 for such a partition, and
+ * leaves the members at their positions. Source: broker/coordinator/README.md, invariants 14
+ * and 15.
+ */
+#include "broker/server/server_internal.h"
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/consumer_protocol_assignment.h"
+#include "common/wire/messages/consumer_protocol_subscription.h"
+#include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/delete_records.h"
+#include "common/wire/messages/delete_topics.h"
+#include "common/wire/messages/heartbeat.h"
+#include "common/wire/messages/join_group.h"
+#include "common/wire/messages/leave_group.h"
+#include "common/wire/messages/offset_delete.h"
+#include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/sync_group.h"
+#include "tests/broker/consumer_group_fixture.h"
+#include "tests/support/test_main.h"
+
+enum { NO_OFFSET = -1, ALL = 0xf };
+
+static struct group_fixture *f;
+
+static int start(void **state UNUSED)
+{
+    f = group_fixture_new(NULL);
+    return 0;
+}
+
+static int start_without_holding(void **state UNUSED)
+{
+    f = group_fixture_new("deleted.topic.retention.ms=0");
+    return 0;
+}
+
+static int stop(void **state UNUSED)
+{
+    group_fixture_free(f);
+    return 0;
+}
+
+static void grow(int32_t count)
+{
+    struct create_partitions_request_topic topic = {
+        .name = wire_str("orders"), .count = count, .assignments.count = -1};
+    call(f, WIRE_CREATE_PARTITIONS, 3,
+         &(struct create_partitions_request){.topics = {&topic, 1}, .timeout_ms = 5000});
+    wait_ms(f, 1000);
+}
+
+static void delete_orders()
+{
+    struct wire_str name = wire_str("orders");
+    call(f, WIRE_DELETE_TOPICS, 5,
+         &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 5000});
+    wait_ms(f, 1000);
+}
+
+static struct uuid recreate()
+{
+    delete_orders();
+    return create_topic(f, "orders", 4);
+}
+
+static void undelete(struct uuid id)
+{
+    const struct alter_deleted_topic_response *response =
+        call(f, WIRE_ALTER_DELETED_TOPIC, 1,
+             &(struct alter_deleted_topic_request){.topic_id = id, .replace = true});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    wait_ms(f, 3000);
+}
+
+static int64_t start_of(const char *name, int32_t partition)
+{
+    struct offset_fetch_request_topic topic = {wire_str(name), {&partition, 1}};
+    const struct offset_fetch_response *response =
+        call(f, WIRE_OFFSET_FETCH, 7,
+             &(struct offset_fetch_request){.group_id = wire_str("g"), .topics = {&topic, 1}});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    assert_int_equal(response->topics.items->partitions.items->error_code, KAFKA_NONE);
+    return response->topics.items->partitions.items->committed_offset;
+}
+
+/* Runs `change` while the group has no coordinator. */
+static void while_unloaded(void (*change)())
+{
+    struct coordinator *coordinator = groups_coordinator(f->broker->broker->groups);
+    struct replica *replica = coordinator->shards->replica;
+    coordinator_resign(coordinator, 0);
+    change();
+    coordinator_lead(coordinator, replica);
+    wait_ms(f, 200);
+}
+
+/* A dynamic member of the classic protocol, with a connection of its own. */
+struct classic {
+    struct raw_conn *conn;
+    const char *assignor;
+    struct wire_str topics[2];
+    struct wire_str id;
+    int32_t generation;
+    int32_t request_id; /* Of its JoinGroup request. */
+};
+
+static struct classic new_classic(const char *assignor)
+{
+    return (struct classic){.conn = raw_conn_new(f->broker),
+                            .assignor = assignor,
+                            .topics = {wire_str("orders"), wire_str("t")},
+                            .id = wire_str("")};
+}
+
+static struct wire_bytes with_version(const struct wire_message *schema, const void *value)
+{
+    LOCAL_WIRE_OUT(out);
+    wire_put_i16(&out, 0);
+    assert_int_equal(wire_encode(schema, 0, value, &out), ERR_NONE);
+    return (struct wire_bytes){arena_dup(&f->arena, out.bytes.data, out.bytes.size),
+                               (int32_t)out.bytes.size};
+}
+
+static void send_join(struct classic *c)
+{
+    struct consumer_protocol_subscription subscription = {
+        .topics = {c->topics, 2}, .generation_id = -1, .rack_id = WIRE_STR_NULL};
+    struct join_group_request_protocol protocol = {
+        wire_str(c->assignor), with_version(&wire_consumer_protocol_subscription, &subscription)};
+    struct join_group_request *request = request_new(WIRE_JOIN_GROUP, &f->arena);
+    request->group_id = wire_str("g");
+    request->session_timeout_ms = 1'000'000;
+    request->rebalance_timeout_ms = REBALANCE_TIMEOUT_MS;
+    request->member_id = c->id;
+    request->protocol_type = wire_str("consumer");
+    request->protocols.items = &protocol;
+    request->protocols.count = 1;
+    c->request_id = raw_conn_send(c->conn, WIRE_JOIN_GROUP, 3, request);
+    wait_ms(f, 100);
+}
+
+static void await_join(struct classic *c)
+{
+    const struct join_group_response *response =
+        raw_conn_receive(c->conn, WIRE_JOIN_GROUP, 3, c->request_id, &f->arena);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    c->id = response->member_id;
+    c->generation = response->generation_id;
+}
+
+static struct sync_group_request_assignment plan_for(const struct classic *c, int orders)
+{
+    struct consumer_protocol_assignment_assigned_partition topics[] = {
+        {.topic = wire_str("orders")}, {wire_str("t"), {&(int32_t){0}, 1}}};
+    topics->partitions.count = list_partitions(f, orders, &topics->partitions.items);
+    struct consumer_protocol_assignment value = {{topics, 2}, {(const uint8_t *)"data", 4}};
+    return (struct sync_group_request_assignment){
+        c->id, with_version(&wire_consumer_protocol_assignment, &value)};
+}
+
+/* Returns the partitions that the member receives. "t" is OTHER_TOPIC. */
+static int send_sync(const struct classic *c, struct sync_group_request_assignment *plan,
+                     int32_t count)
+{
+    struct sync_group_request *request = request_new(WIRE_SYNC_GROUP, &f->arena);
+    request->group_id = wire_str("g");
+    request->generation_id = c->generation;
+    request->member_id = c->id;
+    request->assignments.items = plan;
+    request->assignments.count = count;
+    const struct sync_group_response *response =
+        raw_conn_call(c->conn, WIRE_SYNC_GROUP, 2, request, &f->arena);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    struct wire_in in = wire_in_of(response->assignment.data, (size_t)response->assignment.size);
+    struct consumer_protocol_assignment value;
+    assert_int_equal(wire_get_i16(&in), 0);
+    assert_int_equal(wire_decode(&wire_consumer_protocol_assignment, 0, &in, &value, &f->arena),
+                     ERR_NONE);
+    assert_true(count == 0 || value.user_data.size == 4);
+    int mask = 0;
+    FOR_EACH_ITEM(topic, value.assigned_partitions) {
+        FOR_EACH_ITEM(partition, topic->partitions) {
+            mask |= (wire_str_is(topic->topic, "orders") ? 1 : OTHER_TOPIC) << *partition;
+        }
+    }
+    return mask;
+}
+
+/* The only member joins, and proposes the partitions `orders` and t-0 for itself. */
+static int rebalance(struct classic *c, int orders)
+{
+    send_join(c);
+    await_join(c);
+    struct sync_group_request_assignment plan = plan_for(c, orders);
+    return send_sync(c, &plan, 1);
+}
+
+static enum kafka_error beat(const struct classic *c)
+{
+    struct heartbeat_request request = {wire_str("g"), c->generation, c->id, WIRE_STR_NULL};
+    const struct heartbeat_response *response =
+        raw_conn_call(c->conn, WIRE_HEARTBEAT, 2, &request, &f->arena);
+    return response->error_code;
+}
+
+static enum kafka_error commit_as(const struct classic *c, int partitions)
+{
+    return commit(f, 8, wire_str_dup(&f->arena, c->id), c->generation, partitions);
+}
+
+static void leave(struct classic *c)
+{
+    call(f, WIRE_LEAVE_GROUP, 2,
+         &(struct leave_group_request){.group_id = wire_str("g"), .member_id = c->id});
+    RELEASE_AND_NULL(raw_conn_free, c->conn);
+}
+
+static void an_added_partition_disturbs_no_member(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    grow(5);
+    assert_int_equal(beat(&c), KAFKA_NONE);
+    assert_int_equal(commit_as(&c, 0x1), KAFKA_NONE);
+    assert_int_equal(start_of("orders", 3), NO_OFFSET);
+    assert_int_equal(start_of("orders", 4), 0);
+    assert_int_equal(start_of("orders", 5), NO_OFFSET);
+    assert_int_equal(commit_as(&c, 0x10), KAFKA_NONE);
+    assert_int_equal(start_of("orders", 4), 7);
+    leave(&c);
+}
+
+static void add_partition()
+{
+    grow(5);
+}
+
+static void a_group_between_runs_needs_neither_offsets_nor_a_coordinator(void **state UNUSED)
+{
+    EXPECT(JOIN(f, "a"), 2, ALL);
+    EXPECT(heartbeat(f, "a", -1, NO_LIST), -1, NO_LIST);
+    while_unloaded(add_partition);
+    struct classic c = new_classic("range");
+    rebalance(&c, 0x1f);
+    reload(f);
+    assert_int_equal(start_of("orders", 3), NO_OFFSET);
+    assert_int_equal(start_of("orders", 4), 0);
+    leave(&c);
+}
+
+static void a_new_group_follows_its_own_setting(void **state UNUSED)
+{
+    recreate();
+    grow(5);
+    assert_int_equal(JOIN(f, "a").error, KAFKA_NONE);
+    assert_int_equal(commit(f, 9, "a", 2, 0x2), KAFKA_NONE);
+    reload(f);
+    assert_int_equal(start_of("orders", 0), NO_OFFSET);
+    assert_int_equal(start_of("orders", 4), NO_OFFSET);
+}
+
+static void offsets_alone_subscribe_from_the_first_commit(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    grow(5);
+    assert_int_equal(start_of("orders", 4), 0);
+    struct wire_str id = wire_str("g");
+    call(f, WIRE_DELETE_GROUPS, 2, &(struct delete_groups_request){{&id, 1}});
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    grow(6);
+    reload(f);
+    assert_int_equal(start_of("orders", 4), NO_OFFSET);
+    assert_int_equal(start_of("orders", 5), 0);
+}
+
+static void a_deleted_group_leaves_nothing(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    leave(&c);
+    grow(5);
+    struct wire_str id = wire_str("g");
+    call(f, WIRE_DELETE_GROUPS, 2, &(struct delete_groups_request){{&id, 1}});
+    reload(f);
+    assert_string_equal(listed(f), "");
+    assert_int_equal(start_of("orders", 4), NO_OFFSET);
+}
+
+static void the_beginning_is_the_log_start(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    grow(5);
+    for (int i = 0; i < 3; i++) {
+        struct produce_request *request = new_produce_request(&f->arena, -1, 10);
+        request->topic_data.items->name = wire_str("orders");
+        request->topic_data.items->partition_data.items->index = 4;
+        call(f, WIRE_PRODUCE, 9, request);
+    }
+    struct delete_records_request_partition partition = {.partition_index = 4, .offset = 2};
+    struct delete_records_request_topic topic = {wire_str("orders"), {&partition, 1}};
+    call(f, WIRE_DELETE_RECORDS, 2, &(struct delete_records_request){{&topic, 1}, 5000});
+    assert_int_equal(start_of("orders", 4), 2);
+}
+
+/* The request needs several rounds of questions to the leader. */
+static void a_listing_includes_newborn_partitions(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    grow(304);
+    wait_ms(f, 5000);
+    const struct offset_fetch_response *response =
+        call(f, WIRE_OFFSET_FETCH, 7,
+             &(struct offset_fetch_request){.group_id = wire_str("g"), .topics.count = -1});
+    auto partitions = response->topics.items->partitions;
+    assert_int_equal(partitions.count, 301);
+    FOR_EACH_ITEM(partition, partitions) {
+        assert_int_equal(partition->committed_offset, partition->partition_index == 0 ? 7 : 0);
+    }
+}
+
+static void deleting_the_offset_restores_the_groups_setting(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    grow(5);
+    assert_int_equal(commit(f, 8, "", -1, 0x10), KAFKA_NONE);
+    struct offset_delete_request_partition partition = {4};
+    struct offset_delete_request_topic topic = {wire_str("orders"), {&partition, 1}};
+    call(f, WIRE_OFFSET_DELETE, 0, &(struct offset_delete_request){wire_str("g"), {&topic, 1}});
+    reload(f);
+    assert_int_equal(start_of("orders", 4), NO_OFFSET);
+}
+
+static void a_leader_may_assign_a_partition_that_the_coordinator_lacks(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, 0x1f);
+    assert_int_equal(start_of("orders", 4), 0);
+    assert_int_equal(start_of("orders", 5), NO_OFFSET);
+    leave(&c);
+}
+
+static void a_running_member_picks_up_a_topic_within_ten_minutes(void **state UNUSED)
+{
+    create_topic(f, "earlier", 1);
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    create_topic(f, "late", 1);
+    c.topics[1] = wire_str("earlier");
+    rebalance(&c, ALL);
+    wait_ms(f, 30'000);
+    create_topic(f, "recent", 1);
+    for (int i = 0; i < 2; i++) { /* Idle connections would be closed. */
+        wait_ms(f, 295'000);
+        assert_int_equal(beat(&c), KAFKA_NONE);
+        assert_string_equal(listed(f), "classic Stable");
+    }
+    reload(f);
+    c.topics[0] = wire_str("recent");
+    c.topics[1] = wire_str("late");
+    rebalance(&c, ALL);
+    assert_int_equal(start_of("recent", 0), 0);
+    assert_int_equal(start_of("late", 0), NO_OFFSET);
+    assert_int_equal(start_of("earlier", 0), NO_OFFSET);
+    leave(&c);
+}
+
+static void a_pattern_picks_up_its_first_topic(void **state UNUSED)
+{
+    struct outcome last = JOIN(f, "a", .regex = "new.*");
+    create_topic(f, "news", 1);
+    reload(f);
+    for (int i = 0; i < 10 && last.partitions != OTHER_TOPIC; i++) {
+        wait_ms(f, 5000);
+        last = heartbeat(f, "a", last.epoch, 0);
+    }
+    assert_int_equal(last.partitions, OTHER_TOPIC);
+    assert_int_equal(start_of("news", 0), 0);
+}
+
+static void a_new_run_picks_up_nothing(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    leave(&c);
+    create_topic(f, "recent", 1);
+    c = new_classic("range");
+    c.topics[1] = wire_str("recent");
+    rebalance(&c, ALL);
+    assert_int_equal(start_of("recent", 0), NO_OFFSET);
+    leave(&c);
+}
+
+/* The offsets' retention is two minutes, and they are checked every 70 seconds. */
+static void a_subscription_outlasts_the_deleted_topics_offsets(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    delete_orders();
+    reload(f);
+    wait_ms(f, 80'000);
+    create_topic(f, "orders", 4);
+    assert_int_equal(start_of("orders", 3), 0);
+    wait_ms(f, 80'000);
+    assert_string_equal(listed(f), "");
+}
+
+static void recreate_only()
+{
+    recreate();
+}
+
+static void a_topic_is_recreated_while_the_coordinator_is_down(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    while_unloaded(recreate_only);
+    assert_int_equal(start_of("orders", 0), 0);
+    raw_conn_free(f->conn); /* The fixture commits leader epoch 0. */
+    f->conn = raw_conn_new(f->broker);
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    reload(f);
+    assert_int_equal(start_of("orders", 1), 0);
+}
+
+static void an_undeleted_topic_is_not_newborn(void **state UNUSED)
+{
+    delete_orders();
+    struct classic c = new_classic("range");
+    rebalance(&c, 0);
+    undelete(f->orders);
+    assert_int_equal(beat(&c), KAFKA_NONE);
+    assert_int_equal(start_of("orders", 0), NO_OFFSET);
+    grow(5);
+    assert_int_equal(start_of("orders", 4), 0);
+    leave(&c);
+}
+
+static void a_classic_member_gives_up_a_recreated_topic(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
+    recreate();
+    assert_int_equal(commit_as(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(rebalance(&c, ALL), OTHER_TOPIC);
+    assert_int_equal(commit_as(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    reload(f);
+    assert_int_equal(beat(&c), KAFKA_NONE);
+    assert_int_equal(start_of("orders", 0), 0);
+    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
+    assert_int_equal(start_of("orders", 0), 7);
+    leave(&c);
+}
+
+/* Returns what the leader receives. The follower has joined, but has not sent SyncGroup. */
+static int rebalance_pair(struct classic *leader, struct classic *follower)
+{
+    send_join(follower);
+    send_join(leader);
+    await_join(leader);
+    await_join(follower);
+    struct sync_group_request_assignment plan[] = {plan_for(leader, 0x3), plan_for(follower, 0xc)};
+    return send_sync(leader, plan, 2) & ALL;
+}
+
+static void the_withdrawal_waits_for_every_member(void **state UNUSED)
+{
+    struct classic leader = new_classic("range");
+    struct classic follower = new_classic("range");
+    rebalance(&leader, ALL);
+    assert_int_equal(rebalance_pair(&leader, &follower), 0x3);
+    send_sync(&follower, NULL, 0);
+    recreate();
+    assert_int_equal(beat(&leader), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(rebalance_pair(&leader, &follower), 0);
+    assert_int_equal(beat(&leader), KAFKA_NONE);
+    /* The follower's response is lost with its connection. */
+    send_sync(&follower, NULL, 0);
+    raw_conn_free(follower.conn);
+    follower.conn = raw_conn_new(f->broker);
+    follower.topics[1] = wire_str("u");
+    assert_int_equal(rebalance_pair(&leader, &follower), 0);
+    /* A cooperative member rejoins as soon as it has revoked, without a heartbeat. */
+    assert_int_equal(send_sync(&follower, NULL, 0) & ALL, 0);
+    follower.topics[1] = wire_str("t");
+    assert_int_equal(rebalance_pair(&leader, &follower), 0x3);
+    leave(&leader);
+    leave(&follower);
+}
+
+static void a_new_coordinator_repeats_the_withdrawal(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    while_unloaded(recreate_only);
+    for (int i = 0; i < 2; i++) {
+        reload(f);
+        assert_int_equal(commit_as(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+        assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+        assert_int_equal(rebalance(&c, ALL), OTHER_TOPIC);
+    }
+    /* The topic that the member was last assigned returns, and must get an owner too. */
+    undelete(f->orders);
+    reload(f);
+    assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(rebalance(&c, ALL), OTHER_TOPIC);
+    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    leave(&c);
+}
+
+static void a_later_member_needs_no_withdrawal(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    leave(&c);
+    recreate();
+    c = new_classic("range");
+    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    assert_int_equal(start_of("orders", 0), 0);
+    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
+    leave(&c);
+}
+
+static void kafka_streams_keeps_its_assignment(void **state UNUSED)
+{
+    struct classic c = new_classic("stream");
+    rebalance(&c, ALL);
+    recreate();
+    assert_int_equal(beat(&c), KAFKA_NONE);
+    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    assert_int_equal(start_of("orders", 0), 0);
+    leave(&c);
+}
+
+static void a_consumer_group_member_gives_up_a_recreated_topic(void **state UNUSED)
+{
+    create_topic(f, "__transaction_state", 1);
+    EXPECT(JOIN(f, "a"), 2, ALL);
+    struct uuid id = recreate();
+    assert_int_equal(commit(f, 9, "a", 2, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+    EXPECT(heartbeat(f, "a", 2, ALL), 2, 0);
+    reload(f);
+    assert_int_equal(commit_in_transaction(f, 5, 2, 0), KAFKA_ILLEGAL_GENERATION);
+    EXPECT(heartbeat(f, "a", 2, 0), 3, NO_LIST);
+    f->orders = id;
+    wait_ms(f, 2000);
+    EXPECT(heartbeat(f, "a", 3, 0), 4, ALL);
+    assert_int_equal(commit(f, 9, "a", 2, ALL), KAFKA_STALE_MEMBER_EPOCH);
+    assert_int_equal(start_of("orders", 0), 0);
+    assert_int_equal(commit(f, 9, "a", 4, ALL), KAFKA_NONE);
+}
+
+/* It knows its partitions by name, so it would not notice a step from one topic ID to the next. */
+static void a_classic_member_of_a_consumer_group_gives_it_up_too(void **state UNUSED)
+{
+    assert_int_equal(JOIN(f, "a", .regex = "none").error, KAFKA_NONE);
+    struct classic c = new_classic("range");
+    int received[3];
+    for (int i = 0; i < 3; i++) {
+        if (i == 1) {
+            recreate();
+        }
+        wait_ms(f, 2000);
+        send_join(&c);
+        await_join(&c);
+        received[i] = send_sync(&c, NULL, 0) & ALL;
+    }
+    assert_memory_equal(received, ((int[]){ALL, 0, ALL}), sizeof received);
+    leave(&c);
+}
+
+TEST_MAIN()
+{
+#define CASE(name)        cmocka_unit_test_setup_teardown(name, start, stop)
+#define UNHELD_CASE(name) cmocka_unit_test_setup_teardown(name, start_without_holding, stop)
+    const struct CMUnitTest tests[] = {
+        CASE(an_added_partition_disturbs_no_member),
+        CASE(a_group_between_runs_needs_neither_offsets_nor_a_coordinator),
+        CASE(a_new_group_follows_its_own_setting),
+        CASE(offsets_alone_subscribe_from_the_first_commit),
+        CASE(a_deleted_group_leaves_nothing),
+        CASE(the_beginning_is_the_log_start),
+        CASE(a_listing_includes_newborn_partitions),
+        CASE(deleting_the_offset_restores_the_groups_setting),
+        CASE(a_leader_may_assign_a_partition_that_the_coordinator_lacks),
+        CASE(a_running_member_picks_up_a_topic_within_ten_minutes),
+        CASE(a_pattern_picks_up_its_first_topic),
+        CASE(a_new_run_picks_up_nothing),
+        UNHELD_CASE(a_subscription_outlasts_the_deleted_topics_offsets),
+        UNHELD_CASE(a_topic_is_recreated_while_the_coordinator_is_down),
+        CASE(a_topic_is_recreated_while_the_coordinator_is_down),
+        CASE(an_undeleted_topic_is_not_newborn),
+        CASE(a_classic_member_gives_up_a_recreated_topic),
+        CASE(the_withdrawal_waits_for_every_member),
+        CASE(a_new_coordinator_repeats_the_withdrawal),
+        CASE(a_later_member_needs_no_withdrawal),
+        CASE(kafka_streams_keeps_its_assignment),
+        CASE(a_consumer_group_member_gives_up_a_recreated_topic),
+        CASE(a_classic_member_of_a_consumer_group_gives_it_up_too),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
