@@ -33,6 +33,7 @@ static const struct step_kind step_kinds[] = {
     {"wait", 1, 1, NULL},
     {"produce", 1, ANY, step_produce},
     {"mirror", 2, 2, step_mirror},
+    {"alter", 1, 1, step_alter},
     {"promote", 0, 0, step_promote},
     {"consume", 0, 0, step_consume},
     {"offset", 1, 2, step_offset},

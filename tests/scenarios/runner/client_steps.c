@@ -6,7 +6,9 @@
 #include "common/wire/messages/add_raft_voter.h"
 #include "common/wire/messages/alter_client_quotas.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
+#include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/elect_leaders.h"
 #include "common/wire/messages/end_txn.h"
 #include "common/wire/messages/incremental_alter_configs.h"
@@ -184,6 +186,33 @@ void step_topic(struct scenario *scenario, struct step *step)
         scenario->topic = name;
     }
     log_tables_add(scenario, step, name);
+}
+
+void step_alter(struct scenario *scenario, struct step *step)
+{
+    struct wire_str name = wire_str(choose_topic(scenario, step));
+    struct raw_conn *conn = raw_conn_new_at(choose_controller(scenario, step)->server, 9093);
+    enum kafka_error error;
+    if (step_choice(step, step->words[0], (const char *const[]){"grow", "delete", NULL}) == 0) {
+        struct node_ids replicas = step_ids(step, step_option(step, "replicas", "1,2,3"));
+        struct create_partitions_request_assignment assignment = {{replicas.items, replicas.count}};
+        struct create_partitions_request_topic topic = {
+            .name = name, .count = 2, .assignments = {&assignment, 1}};
+        struct create_partitions_request body = {{&topic, 1}, .timeout_ms = REQUEST_TIMEOUT_MS};
+        const struct create_partitions_response *response =
+            raw_conn_call(conn, WIRE_CREATE_PARTITIONS, 3, &body, &scenario->arena);
+        error = response->results.items->error_code;
+    } else {
+        struct delete_topics_request body = {.topic_names = {&name, 1},
+                                             .timeout_ms = REQUEST_TIMEOUT_MS};
+        const struct delete_topics_response *response =
+            raw_conn_call(conn, WIRE_DELETE_TOPICS, 5, &body, &scenario->arena);
+        error = response->responses.items->error_code;
+    }
+    raw_conn_free(conn);
+    if (error != KAFKA_NONE) {
+        step_fail(step, "%s", kafka_error_name(error));
+    }
 }
 
 static const char *describe_produce(const struct sent_request *request UNUSED, const void *response,
@@ -490,8 +519,9 @@ static const char *describe_offset_fetch(const struct sent_request *request UNUS
 static void fetch_offset(struct scenario *scenario, struct step *step,
                          const struct scenario_node *coordinator)
 {
+    int32_t partition = (int32_t)step_number(step, step_option(step, "partition", "0"));
     struct offset_fetch_request_topic topic = {wire_str(choose_topic(scenario, step)),
-                                               {&(int32_t){0}, 1}};
+                                               {&partition, 1}};
     struct offset_fetch_request body = {
         .group_id = wire_str(GROUP_ID),
         .topics = {&topic, 1},

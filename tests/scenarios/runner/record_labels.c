@@ -58,9 +58,10 @@ static const char *label_metadata(struct wire_bytes value, struct arena *arena)
  * big-endian int16. */
 static const char *label_offset(const struct record *record, struct arena *arena)
 {
-    enum { OFFSET_COMMIT_KEY = 1 };
-    if (record->key.data[1] != OFFSET_COMMIT_KEY) {
-        return "group";
+    enum { OFFSET_COMMIT_KEY = 1, SUBSCRIPTION_KEY = 20000 };
+    uint64_t type = wire_load_be(record->key.data, sizeof(int16_t));
+    if (type != OFFSET_COMMIT_KEY) {
+        return type == SUBSCRIPTION_KEY ? "subscription" : "group";
     }
     const struct offset_commit_value *commit =
         decode(&wire_offset_commit_value, record->value.data[1], record->value, 2, arena);

@@ -55,7 +55,7 @@ void scenario_reap_nodes(struct scenario *scenario);
 
 /* client_steps.c. A step sends its requests without waiting for the responses. */
 step_fn step_topic, step_produce, step_consume, step_elect, step_reassign, step_change, step_voter,
-    step_offset, step_transaction, step_mirror, step_promote;
+    step_offset, step_transaction, step_mirror, step_promote, step_alter;
 /* Appends a line for each response that has arrived since the last call, and for each newer request
  * that has none. */
 void clients_print_responses(struct scenario *scenario, struct bytes *out);
