@@ -16,6 +16,9 @@ const struct setting_def table_self_healing[] = {
     CHOICE("self.healing.fill.mode", STRING, "propose", MODES, IMPLEMENTED, FLAGS,
            "Controls whether the controller moves replicas to a new broker (auto), or only "
            "proposes the moves."),
+    CHOICE("self.healing.grow.mode", STRING, "auto", MODES, IMPLEMENTED, FLAGS,
+           "Controls whether the controller adds replicas to the topics that got fewer than the "
+           "default for lack of brokers (auto), or only proposes that."),
     NUMBER("self.healing.max.bytes.per.second", LONG, "52428800", 1, INT64_MAX, "bytes/s",
            IMPLEMENTED, FLAGS,
            "The maximum rate at which each broker sends, and at which it receives, the replicas "
@@ -59,6 +62,7 @@ struct self_healing_config self_healing_config_resolve(const struct broker_setti
         .modes[HEALING_RACK] = parse_mode(settings_string(values, "self.healing.rack.mode")),
         .modes[HEALING_DISK] = parse_mode(settings_string(values, "self.healing.disk.mode")),
         .modes[HEALING_FILL] = parse_mode(settings_string(values, "self.healing.fill.mode")),
+        .modes[HEALING_GROW] = parse_mode(settings_string(values, "self.healing.grow.mode")),
         .rebuild_delay_ms = settings_long(values, "self.healing.rebuild.delay.ms"),
         .max_bytes_per_second = settings_long(values, "self.healing.max.bytes.per.second"),
         .disk_threshold_percent = settings_int(values, "self.healing.disk.threshold.percent"),

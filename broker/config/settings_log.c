@@ -12,9 +12,10 @@ const struct setting_def table_log[] = {
          "The entries of log.dirs that receive no new replicas, or * for all of them."),
     TEXT("create.topic.policy.class.name", CLASS, NULL, UNSUPPORTED(USE_POLICIES), 0,
          "The Java class that checks CreateTopics requests against a custom policy."),
-    NUMBER("default.replication.factor", INT, "1", 1, INT16_MAX, "", IMPLEMENTED, 0,
+    NUMBER("default.replication.factor", INT, "3", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The replication factor of a new topic if the request to create the topic does not "
-           "specify one."),
+           "specify one. If this is not set and there are fewer than three brokers, the topic "
+           "gets a replica on each, and self-healing adds the others when more brokers join."),
     NUMBER(
         "clock.confirmed.time.ms", LONG, "0", 0, INT64_MAX / 2, "ms", IMPLEMENTED,
         CLUSTER | OURS | UNLISTED,

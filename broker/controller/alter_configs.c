@@ -9,6 +9,7 @@
 #include "broker/controller/security/policies.h"
 #include "broker/controller/security/user_groups.h"
 #include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/default_replication.h"
 #include "broker/controller/topics/mirror_topics.h"
 #include "broker/controller/topics/restore_points.h"
 #include "common/wire/kafka_error.h"
@@ -108,6 +109,7 @@ struct change {
     struct record_list *records;
     /* the index in `records` of the first ConfigRecord generated for this resource */
     size_t first_record;
+    int32_t entry_count;
     int64_t growth_bytes; /* for a group, the change of image_group_config_bytes() */
     struct err_text text;
     /* The config names already seen for this resource, to detect duplicates. Each is stored with
@@ -338,6 +340,26 @@ static enum kafka_error check_login_setting(struct change *change, const char *k
                : KAFKA_NONE;
 }
 
+/* Notes an operator's choice of min.insync.replicas, and returns the value to store. */
+static const char *choose_min_isr(struct change *change, const char *key, const char *value)
+{
+    if (strcmp(key, MIN_ISR_CONFIG) != 0) {
+        return value;
+    }
+    if (change->type == IMAGE_RESOURCE_TOPIC) {
+        return default_replication_on_topic_min_isr(change->controller, change->name, value,
+                                                    change->call->arena, change->records);
+    }
+    /* AlterConfigs must repeat the cluster-wide minimum to change any other config. */
+    bool is_repeated =
+        change->call->api_key == WIRE_ALTER_CONFIGS && change->entry_count > 1 &&
+        str_equal(value, image_config_value(change->controller->image, change->type, "", key));
+    if (change->type == IMAGE_RESOURCE_BROKER && change->name[0] == '\0' && !is_repeated) {
+        default_replication_on_cluster_min_isr(change->controller, value != NULL, change->records);
+    }
+    return value;
+}
+
 /* Validates the new value of one config, and adds a ConfigRecord if it differs from the current
  * value. Returns 0 or a Kafka error code. The entry must have passed check_entry(). */
 static enum kafka_error apply_entry(struct change *change, struct wire_str key,
@@ -353,6 +375,7 @@ static enum kafka_error apply_entry(struct change *change, struct wire_str key,
     RETURN_IF_ERROR(check_login_setting(change, name, new_value));
     RETURN_IF_ERROR(config_check(change->controller, change->type, change->name, name, new_value,
                                  &change->text));
+    new_value = choose_min_isr(change, name, new_value);
     const char *current =
         image_config_value(change->controller->image, change->type, change->name, name);
     bool same =
@@ -544,7 +567,10 @@ static enum kafka_error delete_omitted_configs(struct change *change)
         RETURN_IF_ERROR(restore_points_check_config(change->controller, change->type, change->name,
                                                     key, NULL, &change->text));
         RETURN_IF_ERROR(check_login_setting(change, key, NULL));
-        add_change(change, key, NULL);
+        const char *value = choose_min_isr(change, key, NULL);
+        if (!str_equal(value, current->items[i].value)) {
+            add_change(change, key, value);
+        }
     }
     return 0;
 }
@@ -656,6 +682,7 @@ static void alter_resources(struct controller *controller, struct api_call *call
             .name = resource->name.size < 0 ? "" : wire_str_dup(call->arena, resource->name),
             .records = records,
             .first_record = records->count,
+            .entry_count = resource->entry_count,
         };
         enum kafka_error error =
             apply_entries(&change, &p->duplicates, resource->entries, resource->entry_count);

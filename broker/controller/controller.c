@@ -3,6 +3,7 @@
 #include "broker/controller/brokers/broker_failover.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/topics/defaults_review.h"
 #include "broker/controller/topics/deleted_topics.h"
 #include "broker/controller/topics/final_uploads.h"
 #include "broker/metadata/stored_tables.h"
@@ -13,7 +14,6 @@ struct controller_config controller_config_default(void)
     struct controller_config config = {
         .node_id = -1,
         .num_partitions = 1,
-        .default_replication_factor = 1,
         .min_insync_replicas = 1,
         .session_timeout_ms = 9000,
         .max_partitions_per_request = 10000,
@@ -83,6 +83,7 @@ static void drop_active_state(struct controller *controller)
     controller->evacuations = (struct evacuation_loop){0};
     delegation_tokens_stop(controller);
     healing_stop(controller);
+    defaults_review_stop(controller);
     env_timer_cancel(controller->env, &controller->purge_timer);
     drop_uncommitted(controller);
     RELEASE_AND_NULL(image_free, controller->image);
@@ -199,6 +200,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
         }
         delegation_tokens_start(controller);
         healing_start(controller);
+        defaults_review_start(controller);
         deleted_topics_review(controller);
         report_unreadable_rows(controller);
     }

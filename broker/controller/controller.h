@@ -12,6 +12,7 @@
  * later event-loop iteration. */
 #pragma once
 
+#include "broker/controller/topics/configured_replication.h"
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
 #include "common/wire/features.h"
@@ -97,11 +98,11 @@ struct controller_config {
     int32_t node_id;
     struct uuid incarnation_id; /* identifies this process; a co-located broker uses the same id */
     char cluster_id[64];
-    int32_t num_partitions;             /* num.partitions */
-    int32_t default_replication_factor; /* default.replication.factor */
-    int32_t min_insync_replicas;        /* min.insync.replicas */
-    int32_t session_timeout_ms;         /* broker.session.timeout.ms */
-    int32_t unresponsive_timeout_ms;    /* broker.unresponsive.timeout.ms; 0 disables it */
+    struct configured_replication configured;
+    int32_t num_partitions;          /* num.partitions */
+    int32_t min_insync_replicas;     /* min.insync.replicas, whether or not it is set */
+    int32_t session_timeout_ms;      /* broker.session.timeout.ms */
+    int32_t unresponsive_timeout_ms; /* broker.unresponsive.timeout.ms; 0 disables it */
     /* the maximum number of partitions that one request may create; 0 selects Kafka's limit of
      * 10000 */
     int32_t max_partitions_per_request;

@@ -21,6 +21,7 @@
 #include "broker/metadata/record_serde.h"
 #include "broker/metadata/remote_data.h"
 #include "broker/metadata/restores.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
 #include "common/placement/leader_rank.h"
@@ -61,6 +62,7 @@ struct session {
         int32_t heartbeats; /* The broker's heartbeats since its first attempt. */
     } contender;
     int32_t min_isr; /* the broker's default min.insync.replicas, or 0 if it reports none */
+    struct configured_replication configured; /* from its latest heartbeat */
     int32_t unerased_replica_count; /* from its latest heartbeat */
     bool never_confirms_logs;       /* Its heartbeats lack the tag; see reassignment_state.c. */
     int64_t returned_ms;     /* when this controller first heard or last unfenced the broker */
@@ -164,6 +166,12 @@ struct controller {
             int64_t left_count; /* the visited partitions that do not have their leader yet */
         } scan;
     } evacuations;
+    struct defaults_review { /* See defaults_review.h. */
+        struct env_timer timer;
+        struct stored_key next; /* the row at which the pass continues, or "" between passes */
+        int64_t offset;         /* the image's when the last pass began, like `configured` */
+        struct configured_replication configured;
+    } defaults_review;
     struct env_timer election_timer; /* armed while an election waits for a broker */
     struct token_index *token_index; /* NULL until a request needs it */
     struct env_timer token_timer;

@@ -26,6 +26,20 @@ int32_t mixed_cluster_find_kafka_node(const struct controller *controller)
     return release_level_find_kafka_broker(image);
 }
 
+int32_t mixed_cluster_find_previous_node(const struct controller *controller)
+{
+    const struct controller_writer *quorum = &controller->writer;
+    for (int32_t i = 0; quorum->voter_at != NULL && quorum->voter_at(quorum->ctx, i) >= 0; i++) {
+        const struct image_controller *voter =
+            image_controller(controller->image, quorum->voter_at(quorum->ctx, i));
+        if (voter != NULL && voter->id != controller->config.node_id &&
+            release_level_is_previous(voter->features, voter->feature_count)) {
+            return voter->id;
+        }
+    }
+    return release_level_find_previous_broker(controller->image);
+}
+
 enum kafka_error mixed_cluster_check_no_kafka_node(const struct controller *controller,
                                                    struct err_text *text)
 {

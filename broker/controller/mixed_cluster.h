@@ -16,3 +16,5 @@ enum kafka_error mixed_cluster_check_no_kafka_node(const struct controller *cont
                                                    struct err_text *text);
 /* Returns true if that controller has registered, and runs Kafka. */
 bool mixed_cluster_is_kafka_controller(const struct image *image, int32_t id);
+/* Returns the id of a voter or a registered broker that last ran 0.13.0, or -1. */
+int32_t mixed_cluster_find_previous_node(const struct controller *controller);

@@ -13,6 +13,7 @@
 #include "broker/metadata/internal_topics.h"
 
 #include "broker/metadata/restores.h"
+#include "broker/metadata/replication_defaults.h"
 #include "common/base/quantity.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
@@ -149,7 +150,10 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
         request->may_lower_replication_factor ? (int)image_broker_count(image) : INT16_MAX;
     response->replication_factor = (int16_t)MIN(request->replication_factor, brokers);
     struct create_topics_request_topic wanted = {
-        row->name, row->partition_count, .replication_factor = response->replication_factor};
+        row->name, row->partition_count, .replication_factor = response->replication_factor,
+        /* A topic that gets too few replicas only for lack of brokers grows with the cluster. */
+        .has_default_factor = response->replication_factor < DEFAULT_REPLICATION_FACTOR &&
+                              request->replication_factor >= DEFAULT_REPLICATION_FACTOR};
     ITEMS_RESERVE(arena, wanted.configs, request->configs.count);
     FOR_EACH_ITEM(config, request->configs) {
         /* The restored log may end with a marker that the mirror's source does not have. */

@@ -57,6 +57,17 @@ const struct internal_topic remote_log_metadata_topic = {
         {"unclean.leader.election.enable", .value = "false"},
         {"min.insync.replicas", .setting = "rlmm.config.remote.log.metadata.topic.min.isr"}}};
 
+const struct internal_topic *broker_topic_at(int index)
+{
+    ASSERT(index >= 0 && index < BROKER_TOPIC_COUNT);
+    return index < INTERNAL_TOPIC_COUNT ? &internal_topics[index] : &remote_log_metadata_topic;
+}
+
+int broker_topic_index_of(const char *name)
+{
+    return FIND_INDEX(i, BROKER_TOPIC_COUNT, strcmp(name, broker_topic_at(i)->name) == 0);
+}
+
 const struct internal_topic *internal_topic_by_name(const char *name)
 {
     return ARRAY_FIND(topic, internal_topics, INTERNAL_TOPIC_COUNT, strcmp(name, topic->name) == 0);

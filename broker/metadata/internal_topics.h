@@ -35,6 +35,12 @@ extern const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT];
 #define REMOTE_LOG_METADATA_TOPIC "__remote_log_metadata"
 extern const struct internal_topic remote_log_metadata_topic;
 
+/* The topics that brokers create for themselves: the internal ones, and then the one above. */
+enum { BROKER_TOPIC_COUNT = INTERNAL_TOPIC_COUNT + 1 };
+const struct internal_topic *broker_topic_at(int index);
+/* Returns -1 for any other topic. */
+int broker_topic_index_of(const char *name);
+
 /* Returns NULL if the topic is not internal. */
 const struct internal_topic *internal_topic_by_name(const char *name);
 /* Returns the partition that stores a key, computed as in Kafka: Utils.abs(key.hashCode()) % count.

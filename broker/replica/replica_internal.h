@@ -127,6 +127,7 @@ struct replica {
     int32_t initial_epoch; /* The leader epoch when the replica was created, before its role. */
     int32_t partition_epoch;
     int32_t replica_count;
+    int32_t min_isr_cap; /* See min_isr_leader_cap(). */
     const int32_t *replica_ids;
     struct isr isr;
     /* The following fields are used while this broker leads the partition. */
@@ -442,7 +443,7 @@ void remote_reads_stop(struct replica_manager *manager);
 bool replica_advance_high_watermark(struct replica *replica);
 /* Moves the high watermark back into the log's offset range after a truncation. */
 void replica_clamp_high_watermark(struct replica *replica);
-/* Returns min.insync.replicas, capped at the replication factor. */
+/* Returns min.insync.replicas, capped at the replicas that are not being added. */
 int32_t replica_min_isr(const struct replica *replica);
 /* Returns true if the topic has flush.messages=1, so that records are acknowledged only after they
  * have been fsynced. */

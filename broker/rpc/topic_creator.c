@@ -4,7 +4,7 @@
 #include "broker/env/audit.h"
 #include "broker/env/warning_limit.h"
 #include "broker/metadata/internal_topics.h"
-#include "broker/metadata/stored_tables.h"
+#include "broker/metadata/replication_defaults.h"
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
@@ -122,24 +122,16 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     free_pending(topic);
 }
 
-/* Returns NULL for a topic whose creator chooses its partitions and configs. */
-static const struct internal_topic *find_internal_topic(const char *name)
-{
-    return strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0 ? &remote_log_metadata_topic
-                                                        : internal_topic_by_name(name);
-}
-
 static void describe_internal_topic(struct pending_creation *topic,
                                     const struct internal_topic *internal,
                                     struct create_topics_request_topic *out)
 {
-    const struct topic_creator_config *creator = &topic->creator->config;
-    const struct settings *values = creator->settings->values;
+    const struct settings *values = topic->creator->config.settings->values;
     const char *factor = internal->replication_factor_setting;
-    bool is_lowered = !settings_is_set(values, factor) && creator->is_single_node(creator->ctx);
     topic->replication_setting = factor;
     out->num_partitions = settings_int(values, internal->partitions_setting);
-    out->replication_factor = (int16_t)(is_lowered ? 1 : settings_int(values, factor));
+    out->replication_factor = (int16_t)settings_int(values, factor);
+    out->has_default_factor = !settings_is_set(values, factor);
     ITEMS_RESERVE_EXACT(&topic->arena, out->configs, INTERNAL_TOPIC_CONFIGS_MAX);
     for (int i = 0; i < INTERNAL_TOPIC_CONFIGS_MAX && internal->configs[i].name != NULL; i++) {
         const struct internal_topic_config *config = &internal->configs[i];
@@ -150,6 +142,8 @@ static void describe_internal_topic(struct pending_creation *topic,
                          : arena_printf(&topic->arena, "%lld",
                                         (long long)settings_long(values, config->setting)));
         out->configs.count++;
+        out->has_default_min_isr |=
+            strcmp(config->name, MIN_ISR_CONFIG) == 0 && !settings_is_set(values, config->setting);
     }
 }
 
@@ -182,12 +176,12 @@ static void describe_topic(struct pending_creation *topic, const struct topic_cr
 static const void *build_request(struct pending_creation *topic,
                                  const struct topic_creation *creation)
 {
-    const struct internal_topic *internal = find_internal_topic(topic->name);
+    int internal = broker_topic_index_of(topic->name);
     struct create_topics_request *request = arena_alloc(&topic->arena, sizeof *request);
     wire_defaults(&wire_create_topics_request, request);
     ITEMS_NEW_EXACT(&topic->arena, request->topics, 1)->name = wire_str(topic->name);
-    if (internal != NULL) {
-        describe_internal_topic(topic, internal, request->topics.items);
+    if (internal >= 0) {
+        describe_internal_topic(topic, broker_topic_at(internal), request->topics.items);
     } else {
         describe_topic(topic, creation, request->topics.items);
     }
@@ -201,7 +195,7 @@ void topic_creator_create(struct topic_creator *creator, const struct topic_crea
     /* No client may hold up the creation of an internal topic by filling the limit. */
     bool is_full = creator->pending_bytes >= (size_t)memory_plan_value(creator->config.settings,
                                                                        PLANNED_TOPIC_CREATIONS) &&
-                   find_internal_topic(creation->name) == NULL;
+                   broker_topic_index_of(creation->name) < 0;
     if (topic != NULL || creator->is_stopped || is_full ||
         (creation->error_ttl_ms > 0 && topic_creator_last_error(creator, creation->name) != NULL)) {
         return;

@@ -19,7 +19,6 @@
 #include "broker/security/sasl_server.h"
 #include "broker/server/clock_check.h"
 #include "broker/server/endpoint_reachability.h"
-#include "broker/server/internal_topics.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/obsolete_nodes.h"
 #include "broker/server/previous_release.h"
@@ -58,7 +57,6 @@ static void publish_image(struct broker *broker, const struct image_delta *delta
         settings_bool(broker->settings->values, "transaction.partition.verification.enable"),
         settings_int(broker->settings->values, "producer.id.expiration.ms"));
     counters_remove_deleted(broker->env->counters, delta);
-    internal_topics_check_replication(broker, delta);
     rpc_batcher_image_changed(broker->batcher);
     tier_apply(broker->tier, delta);
     shares_apply(broker->api.shares, delta);

@@ -410,7 +410,7 @@ struct controller_config module_config_controller(struct broker *broker)
     config.incarnation_id = broker->registration.incarnation_id;
     snprintf(config.cluster_id, sizeof config.cluster_id, "%s", broker->cluster_id);
     config.num_partitions = settings_int(values, "num.partitions");
-    config.default_replication_factor = settings_int(values, "default.replication.factor");
+    config.configured = configured_replication_of(values);
     config.min_insync_replicas = settings_int(values, "min.insync.replicas");
     config.session_timeout_ms = settings_int(values, "broker.session.timeout.ms");
     config.unresponsive_timeout_ms = failure_detector_timeout_ms(values);

@@ -189,9 +189,6 @@ struct broker {
     bool has_all_replicas;           /* The first publication has created them. */
     bool has_caught_up;              /* The image has been current at least once. */
     struct publication *publication; /* The committed batches that are being applied, or NULL. */
-    /* The replication factor that the log last advised for each internal topic and then for
-     * __remote_log_metadata, or 0. */
-    int32_t advised_replication_factors[INTERNAL_TOPIC_COUNT + 1];
 
     struct rpc *rpc;
     struct rpc_batcher *batcher;

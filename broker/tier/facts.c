@@ -35,7 +35,7 @@ static bool is_under_min_isr(const struct tiered_partition *partition)
     const struct image_partition *state = image_partition_of(
         partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
     int32_t min_isr = log_configuration(partition->log)->min_insync_replicas;
-    return state != NULL && state->isr.count < min_isr_required(min_isr, state->replicas.count);
+    return state != NULL && state->isr.count < min_isr_required(min_isr, min_isr_leader_cap(state));
 }
 
 static bool find_local_segment(const void *log, int64_t offset, struct log_segment_info *info)

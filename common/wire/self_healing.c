@@ -8,7 +8,8 @@ static const char *name_at(const char *const *names, size_t count, int index)
 
 const char *healing_trigger_name(int trigger)
 {
-    static const char *const names[] = {"rebuild", "drain", "rack", "disk", "fill", "rebalance"};
+    static const char *const names[] = {"rebuild", "drain",     "rack", "disk",
+                                        "fill",    "rebalance", "grow"};
     return name_at(names, sizeof names / sizeof names[0], trigger);
 }
 
@@ -36,6 +37,7 @@ struct err_text healing_goal_name(enum healing_trigger trigger, int broker_id)
     struct err_text text;
     const char *name = trigger == HEALING_RACK   ? "rack repair"
                        : trigger == HEALING_DISK ? "disk relief"
+                       : trigger == HEALING_GROW ? "addition of replicas"
                                                  : healing_trigger_name((int)trigger);
     err_set(&text, broker_id >= 0 ? "the %s of broker %d" : "the %s", name, broker_id);
     return text;

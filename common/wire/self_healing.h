@@ -25,6 +25,9 @@ enum healing_trigger {
     HEALING_DISK, /* For the whole cluster: disks are above the threshold. */
     HEALING_FILL,
     HEALING_REBALANCE, /* For the whole cluster. */
+    /* For the whole cluster: topics were created with fewer replicas than the default. It comes
+     * last only because 0.13.0 has numbered the others. */
+    HEALING_GROW,
     HEALING_TRIGGER_COUNT
 };
 

@@ -88,6 +88,12 @@ static bool is_valid_deleted_backup(const void *value)
            backup->partition_count > 0;
 }
 
+static bool is_valid_replication_defaults(const void *value)
+{
+    const struct stored_replication_defaults *defaults = value;
+    return defaults->replication_factor >= 0 && defaults->min_insync_replicas >= 0;
+}
+
 /* The folder becomes a part of keys that are deleted. */
 static bool is_valid_lease(const void *value)
 {
@@ -116,6 +122,9 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                                 &wire_stored_cancelled_move, .is_valid = is_valid_cancelled},
     [STORED_EVACUATIONS] = {"evacuations", "-1007", 4096, STORED_BY_BROKER, &wire_stored_number,
                             .is_valid = is_valid_evacuation},
+    [STORED_REPLICATION_DEFAULTS] = {"replication-defaults", "-1008", 1000000, STORED_BY_TOPIC,
+                                     &wire_stored_replication_defaults,
+                                     .is_valid = is_valid_replication_defaults},
     [STORED_POLICIES] = {"policies", "-1030", 8192, STORED_BY_RULE, &wire_stored_text,
                          .is_backed_up = true, .is_exported = true},
     [STORED_BLOCKED_PRINCIPALS] = {"blocked-principals", "-1040", 4096, STORED_BY_NAME,

@@ -31,6 +31,7 @@ enum stored_table {
     STORED_NAME_EPOCHS,
     STORED_STORE_LEASE,
     STORED_EVACUATIONS,
+    STORED_REPLICATION_DEFAULTS,
     STORED_TABLE_COUNT
 };
 
@@ -56,6 +57,9 @@ enum { STORED_NAME_HASHES = 16384 };
 /* A release level. The controller that stored it has rewritten all rows without a version, and
  * refuses the brokers of earlier releases. */
 #define STORED_KEY_OLDEST_RELEASE "oldest.release"
+/* Exists if an operator has set the cluster-wide min.insync.replicas. The controller stores a value
+ * of 1 by itself, so the value does not show that. */
+#define STORED_KEY_MIN_ISR_CHOSEN "min.insync.replicas.chosen"
 /* The key "rows.versioned" is retired, and upgraded clusters still have its row. */
 
 enum stored_key_kind {

@@ -607,9 +607,10 @@ translate_bitnami() {
     done
     translate_bitnami_tls
     translate_bitnami_sasl
-    for name in offsets.topic.replication.factor transaction.state.log.{replication.factor,min.isr} \
-        share.coordinator.state.topic.{replication.factor,min.isr}; do
-        put_default "$name" 1 "the default of Bitnami's image"
+    # Bitnami's factor of 1 is not copied, so that the internal topics grow with the cluster. Beside a factor of 2, the
+    # broker's own minimum would stop transactions during every restart.
+    for name in transaction.state.log share.coordinator.state.topic; do
+        [[ $(get $name.replication.factor) != 2 ]] || put_default $name.min.isr 1 "the default of Bitnami's image"
     done
 }
 

@@ -8,7 +8,7 @@
 #include "console/manifest/apply.h"
 #include "console/ui/commands.h"
 
-#define GOAL_SYNOPSIS   "rebuild|drain|fill|rack|disk|rebalance [BROKER]"
+#define GOAL_SYNOPSIS   "rebuild|drain|fill|rack|disk|grow|rebalance [BROKER]"
 #define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."
 #define SAVE_OPTIONS    "save-plan save-rollback"
 #define MOVE_OPTIONS    SAVE_OPTIONS " throttle"

@@ -120,18 +120,14 @@ static void put_network(const struct writer *w)
     }
 }
 
+/* A smaller cluster gets the brokers' defaults. A lower value would count as the operator's choice,
+ * and would keep the topics from growing with the cluster. */
 static void put_replication(const struct writer *w)
 {
-    int replicas = MIN(cluster_layout_count_brokers(w->layout), LAYOUT_FULL_REPLICATION);
-    bytes_printf(w->out, "\n");
-    put_number(w, "default.replication.factor", replicas);
-    put_number(w, "min.insync.replicas", replicas == LAYOUT_FULL_REPLICATION ? 2 : 1);
-    if (replicas < LAYOUT_FULL_REPLICATION) {
-        put_number(w, "offsets.topic.replication.factor", replicas);
-        put_number(w, "transaction.state.log.replication.factor", replicas);
-        put_number(w, "transaction.state.log.min.isr", 1);
-        put_number(w, "share.coordinator.state.topic.replication.factor", replicas);
-        put_number(w, "share.coordinator.state.topic.min.isr", 1);
+    if (cluster_layout_count_brokers(w->layout) >= LAYOUT_FULL_REPLICATION) {
+        bytes_printf(w->out, "\n");
+        put_number(w, "default.replication.factor", LAYOUT_FULL_REPLICATION);
+        put_number(w, "min.insync.replicas", 2);
     }
 }
 

@@ -318,7 +318,8 @@ static void test_administrative_changes(void **state)
     struct three_brokers *t = three_brokers_new(6, THREE_BROKERS);
     struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
     struct create_topics_request_assignment assignment = {0, {(int32_t[]){1, 2}, 2}};
-    struct create_topics_request_topic topic = {wire_str("t"), -1, -1, {&assignment, 1}, {NULL, 0}};
+    struct create_topics_request_topic topic = {wire_str("t"), -1, -1,
+                                                .assignments = {&assignment, 1}};
     raw_conn_call(c, WIRE_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {&topic, 1}},
                   &arena);
     brokers_run(t, 5000);

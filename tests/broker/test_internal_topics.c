@@ -1,5 +1,6 @@
-/* Tests the replication factor of __consumer_offsets and __transaction_state. With fewer brokers
- * than that factor, Apache Kafka 4.4.0 returns COORDINATOR_NOT_AVAILABLE and creates nothing. */
+/* Tests the replication factor with which __consumer_offsets and __transaction_state are created.
+ * With fewer brokers than that factor, Apache Kafka 4.4.0 returns COORDINATOR_NOT_AVAILABLE and
+ * creates nothing. Barnabas does so only if the factor is set; see test_default_replication.c. */
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/find_coordinator.h"
@@ -49,67 +50,54 @@ static void expect_replicas(struct one_broker *b, int32_t expected)
     arena_free(&arena);
 }
 
-static struct one_broker *add_ready(struct nodes *t, int32_t id, const char *roles)
+static struct one_broker *add_ready(struct nodes *t, int32_t id, const char *roles,
+                                    const char *settings)
 {
-    struct one_broker *b = nodes_add(t, id, roles, NULL);
+    struct one_broker *b = nodes_add(t, id, roles, settings);
     assert_true(nodes_await(b));
     one_broker_run(b, 1000);
     return b;
 }
 
-static void the_first_broker_waits_for_the_others(void **state)
+static void the_first_broker_waits_for_the_others_if_the_factor_is_set(void **state)
 {
     (void)state;
+    const char *set =
+        "offsets.topic.replication.factor=3\ntransaction.state.log.replication.factor=3";
     struct nodes *t = nodes_new(1, VOTER);
-    add_ready(t, 1, "controller");
-    struct one_broker *first = add_ready(t, 2, "broker");
+    add_ready(t, 1, "controller", NULL);
+    struct one_broker *first = add_ready(t, 2, "broker", set);
     expect_replicas(first, 0);
-    add_ready(t, 3, "broker");
+    add_ready(t, 3, "broker", set);
     expect_replicas(first, 0);
-    add_ready(t, 4, "broker");
+    add_ready(t, 4, "broker", set);
     expect_replicas(first, 3);
     nodes_free(t);
 }
 
-static void a_sole_voter_with_another_broker_is_not_a_single_node(void **state)
+static void two_brokers_get_two_replicas(void **state)
 {
     (void)state;
     struct nodes *t = nodes_new(2, VOTER);
-    struct one_broker *voter = add_ready(t, 1, COMBINED);
-    add_ready(t, 2, "broker");
-    expect_replicas(voter, 0);
+    struct one_broker *voter = add_ready(t, 1, COMBINED, NULL);
+    add_ready(t, 2, "broker", NULL);
+    expect_replicas(voter, 2);
     nodes_free(t);
 }
 
-static void a_sole_voter_that_expects_other_controllers_is_not_a_single_node(void **state)
-{
-    (void)state;
-    struct nodes *t = nodes_new(3, VOTER);
-    struct one_broker *voter = nodes_add(
-        t, 1, COMBINED, "controller.quorum.bootstrap.servers=10.0.0.1:9093,10.0.0.2:9093");
-    assert_true(nodes_await(voter));
-    expect_replicas(voter, 0);
-    nodes_free(t);
-}
-
-static void count_advice(void *ctx, const struct logger_record *record)
-{
-    *(int *)ctx += strstr(record->message, "Run: barnabas topic alter __") != NULL;
-}
-
-static void a_single_node_uses_one_replica_and_warns_when_the_cluster_grows(void **state)
+static void the_topics_of_a_single_node_grow_with_the_cluster(void **state)
 {
     (void)state;
     struct nodes *t = nodes_new(4, VOTER);
-    struct one_broker *single = add_ready(t, 1, COMBINED);
-    int warnings = 0;
-    *(struct logger *)(uintptr_t)env_logger(single->broker->env) =
-        (struct logger){.level = LOGGER_WARN, .sink = count_advice, .ctx = &warnings};
+    struct one_broker *single = add_ready(t, 1, COMBINED, NULL);
     expect_replicas(single, 1);
-    assert_int_equal(warnings, 0);
     for (int32_t id = 2; id <= 4; id++) {
-        add_ready(t, id, "broker");
-        assert_int_equal(warnings, id == 2 ? 2 : 4); /* The advice stops at three replicas. */
+        add_ready(t, id, "broker", NULL);
+        one_broker_run(single, 20000);
+        FOR_EACH(name, topics, ARRAY_LENGTH(topics)) {
+            const struct image_topic *topic = image_topic_by_name(single->broker->image, *name);
+            assert_int_equal(topic->partitions[0]->isr.count, MIN(id, 3));
+        }
     }
     nodes_free(t);
 }
@@ -117,10 +105,9 @@ static void a_single_node_uses_one_replica_and_warns_when_the_cluster_grows(void
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_broker_waits_for_the_others),
-        cmocka_unit_test(a_sole_voter_with_another_broker_is_not_a_single_node),
-        cmocka_unit_test(a_sole_voter_that_expects_other_controllers_is_not_a_single_node),
-        cmocka_unit_test(a_single_node_uses_one_replica_and_warns_when_the_cluster_grows),
+        cmocka_unit_test(the_first_broker_waits_for_the_others_if_the_factor_is_set),
+        cmocka_unit_test(two_brokers_get_two_replicas),
+        cmocka_unit_test(the_topics_of_a_single_node_grow_with_the_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

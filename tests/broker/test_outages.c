@@ -122,7 +122,9 @@ static void test_last_known_leader_during_reassignment(void **state)
     }
 }
 
-static void test_removed_replica_is_not_the_last_known_leader(void **state)
+/* The partition has one replica until the reassignment completes, so one is enough to commit.
+ * test_controller_elr.c cancels a reassignment whose original replicas are eligible. */
+static void test_added_leader_commits_alone_and_leaves_no_elr(void **state)
 {
     (void)state;
     struct three_brokers *t = start_cluster(THREE_BROKERS);
@@ -135,9 +137,9 @@ static void test_removed_replica_is_not_the_last_known_leader(void **state)
     brokers_stop(t, 3);
     brokers_run(t, 1000);
     assert_int_equal(brokers_partition(t, 1, "t")->leader, 1);
-    brokers_reassign(t, "t", (int32_t[]){1}, -1); /* Cancels it, through broker 1. */
-    brokers_run(t, 1000);
-    assert_true(ids_contain(brokers_partition(t, 1, "t")->last_known_elr, 3));
+    assert_int_equal(brokers_partition(t, 1, "t")->adding.count, 2);
+    assert_int_equal(brokers_partition(t, 1, "t")->elr.count, 0);
+    assert_int_equal(brokers_produce_at(t, 1, "t"), KAFKA_NONE);
     three_brokers_free(t);
 }
 
@@ -369,7 +371,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_unclean_election_takes_longest_log)),
         cmocka_unit_test(test_paused_single_node_keeps_leading),
         cmocka_unit_test(test_last_known_leader_during_reassignment),
-        cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),
+        cmocka_unit_test(test_added_leader_commits_alone_and_leaves_no_elr),
         cmocka_unit_test(test_unclean_election_counts_delayed_writes),
         cmocka_unit_test(test_unsynced_default_writes_no_durability_file),
         cmocka_unit_test(test_cold_start_waits_once_for_an_absent_node),

@@ -122,6 +122,8 @@ static void configure(struct three_brokers *t, struct one_broker *b, int32_t id,
     set(b, "log.retention.ms", "-1"); /* The records have old timestamps. */
     set(b, "broker.session.timeout.ms", "3000");
     set(b, "broker.heartbeat.interval.ms", "500");
+    /* Most tests keep writing with one broker left. test_default_replication.c has the defaults. */
+    set(b, "min.insync.replicas", "1");
     for (size_t i = 0; overrides != NULL && overrides[i] != NULL; i++) {
         if (broker_settings_set(b->settings, overrides[i], &text) != ERR_NONE) {
             fail_msg("%s", text.text);

@@ -191,9 +191,18 @@ def test_bitnami_variables_become_settings():
     settings = Container({'KAFKA_CFG_PROCESS_ROLES': 'broker', 'KAFKA_NODE_ID_COMMAND': 'echo 5', 'KAFKA_MAX_MESSAGE_BYTES': 2000000,
                           'KAFKA_CFG_CONTROLLER_QUORUM_VOTERS': '1@controller:9093', 'KAFKA_KRAFT_CLUSTER_ID': 'mine',
                           'KAFKA_EXTRA_FLAGS': '--override num.partitions=7'}).settings()
-    expected = {'node.id': '5', 'message.max.bytes': '2000000', 'cluster.id': 'mine', 'num.partitions': '7', 'listeners': 'PLAINTEXT://:9092',
-                'offsets.topic.replication.factor': '1', 'transaction.state.log.replication.factor': '1'}
+    expected = {'node.id': '5', 'message.max.bytes': '2000000', 'cluster.id': 'mine', 'num.partitions': '7', 'listeners': 'PLAINTEXT://:9092'}
     assert {name: settings[name] for name in expected} == expected
+
+
+@root
+def test_bitnami_variables_leave_the_replication_to_the_broker():
+    variables = {'KAFKA_CFG_PROCESS_ROLES': 'broker', 'KAFKA_CFG_NODE_ID': 5, 'KAFKA_CFG_CONTROLLER_QUORUM_VOTERS': '1@controller:9093'}
+    settings = Container(variables).settings()
+    assert all(settings.get(name) != '1' for name in ('offsets.topic.replication.factor', 'transaction.state.log.replication.factor',
+                                                      'transaction.state.log.min.isr', 'share.coordinator.state.topic.replication.factor'))
+    settings = Container({**variables, 'KAFKA_CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR': 2}).settings()
+    assert settings['transaction.state.log.min.isr'] == '1'
 
 
 @root

@@ -360,8 +360,9 @@ static void set_self_healing(struct server *server)
         char key[48];
         snprintf(key, sizeof key, "self.healing.%s.mode", healing_trigger_name(trigger));
         /* The default modes of a new cluster are tested by leaving them unset. */
-        enum healing_mode preset =
-            trigger == HEALING_REBUILD ? HEALING_MODE_AUTO : HEALING_MODE_PROPOSE;
+        enum healing_mode preset = trigger == HEALING_REBUILD || trigger == HEALING_GROW
+                                       ? HEALING_MODE_AUTO
+                                       : HEALING_MODE_PROPOSE;
         if (trigger != HEALING_DRAIN && trigger != HEALING_REBALANCE &&
             healing->modes[trigger] != preset) {
             set(server, key, healing_mode_name((int)healing->modes[trigger]));

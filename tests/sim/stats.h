@@ -105,13 +105,14 @@ struct tiering_stats {
     X(MAINTENANCE, "maintenance-marks")                                                            \
     X(HALTED, "seen-halted")                                                                       \
     X(BLOCKED, "seen-blocked")                                                                     \
-    /* The next six are in the order of enum healing_trigger. */                                   \
+    /* The next seven are in the order of enum healing_trigger. */                                 \
     X(REBUILD_MOVES, "rebuild-moves")                                                              \
     X(DRAIN_MOVES, "drain-moves")                                                                  \
     X(RACK_MOVES, "rack-moves")                                                                    \
     X(DISK_MOVES, "disk-moves")                                                                    \
     X(FILL_MOVES, "fill-moves")                                                                    \
     X(REBALANCE_MOVES, "rebalance-moves")                                                          \
+    X(GROW_MOVES, "grow-moves")                                                                    \
     X(COMPLETED, "moves-completed")                                                                \
     X(WITHDRAWN, "moves-withdrawn")                                                                \
     X(CANCELLED, "moves-cancelled")                                                                \

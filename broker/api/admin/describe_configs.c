@@ -1,6 +1,9 @@
 /* DescribeConfigs (KIP-133, KIP-226, KIP-569) returns config values, sources and documentation. */
 #include "broker/api/handlers.h"
 #include "broker/config/resource_config.h"
+#include "broker/controller/brokers/cordons.h"
+#include "broker/controller/topics/configured_replication.h"
+#include "broker/metadata/replication_defaults.h"
 #include "broker/security/access_audit.h"
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
@@ -30,6 +33,7 @@ struct collector {
     struct request *request;
     const struct describe_configs_request_resource *requested;
     struct describe_configs_response_config *entries;
+    bool has_default_min_isr; /* The resource is a topic whose minimum the controller has chosen. */
     size_t count;
     size_t capacity;
 };
@@ -55,6 +59,36 @@ static void set_invalid(struct describe_configs_response_result *result, const c
     result->error_message = wire_str(message);
 }
 
+static bool is_factor_setting(const char *name)
+{
+    return FIND_INDEX(i, CONFIGURED_FACTOR_COUNT,
+                      strcmp(name, configured_replication_factor_setting(i)) == 0) >= 0;
+}
+
+/* Returns the entry with the default that is in effect, where that depends on the cluster. */
+static const struct config_view *resolve_default(const struct collector *collector,
+                                                 const struct config_view *view)
+{
+    struct arena *arena = &collector->request->arena;
+    const char *value = NULL;
+    if (collector->has_default_min_isr && strcmp(view->name, MIN_ISR_CONFIG) == 0) {
+        /* As an override, tools would copy it to other clusters, or try to delete it for ever. */
+        value = view->value;
+    } else if (collector->requested->resource_type == RESOURCE_BROKER &&
+               view->source == CONFIG_SOURCE_DEFAULT && is_factor_setting(view->name)) {
+        int32_t brokers = cordons_count_usable_brokers(request_image(collector->request));
+        value = arena_printf(arena, "%" PRId32, MIN(MAX(brokers, 1), DEFAULT_REPLICATION_FACTOR));
+    } else {
+        return view;
+    }
+    struct config_view *resolved = arena_dup(arena, view, sizeof *view);
+    resolved->value = value;
+    resolved->source = CONFIG_SOURCE_DEFAULT;
+    resolved->synonyms[0] = (struct config_synonym){view->name, value, CONFIG_SOURCE_DEFAULT};
+    resolved->synonym_count = 1;
+    return resolved;
+}
+
 static void collect(void *ctx, const struct config_view *view)
 {
     struct collector *collector = ctx;
@@ -63,6 +97,7 @@ static void collect(void *ctx, const struct config_view *view)
     if (!is_requested(collector, view->name)) {
         return;
     }
+    view = resolve_default(collector, view);
     struct describe_configs_response_config *out =
         MEM_PUSH(collector->entries, collector->count, collector->capacity);
     memset(out, 0, sizeof *out);
@@ -140,6 +175,8 @@ static void describe_topic(struct request *request, struct describe_operation *s
         result->error_code =
             valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC_EXCEPTION;
     } else if (!reject_duplicate(request, &state->seen, topic, result)) {
+        state->collector.has_default_min_isr =
+            replication_defaults_has_min_isr(request_image(request), topic);
         describe_overridable(state, topic->name, result, visitor);
     }
 }
@@ -231,6 +268,7 @@ static void describe_resource(struct request *request, struct describe_operation
     result->error_message = WIRE_STR_NULL;
     collector->requested = requested;
     collector->count = 0;
+    collector->has_default_min_isr = false;
     if (requested->configuration_keys.count > CONFIGS_MAX) {
         /* Limit the number of requested keys, because each key is compared with every known
          * setting. */

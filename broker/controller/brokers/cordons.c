@@ -38,6 +38,15 @@ static bool add_record(const struct image *image, const struct image_broker *bro
     return true;
 }
 
+int32_t cordons_count_usable_brokers(const struct image *image)
+{
+    int32_t count = 0;
+    FOR_EACH_BROKER(broker, image) {
+        count += !cordons_exclude_broker(image, broker);
+    }
+    return count;
+}
+
 int32_t cordons_update(const struct image *image, const struct image_broker *broker,
                        const struct uuid *reported, int32_t count, struct record_list *records)
 {

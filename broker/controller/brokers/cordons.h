@@ -11,6 +11,8 @@ struct record_list;
 
 /* Returns true if the broker is draining or drained, or all its online directories are cordoned. */
 bool cordons_exclude_broker(const struct image *image, const struct image_broker *broker);
+/* Returns the number of registered brokers that are not excluded. Fenced ones count. */
+int32_t cordons_count_usable_brokers(const struct image *image);
 /* Handles the directories that a heartbeat reports as cordoned; `count` is -1 if it has no report.
  * Returns the number of cordoned directories if it added a record, and otherwise -1. */
 int32_t cordons_update(const struct image *image, const struct image_broker *broker,

@@ -555,6 +555,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     count_heartbeat_for_contender(session, request);
     store_reports(&session->evidence, broker, request);
     store_min_isr(controller, session, request->min_insync_replicas);
+    session->configured = configured_replication_read(request);
     session->unerased_replica_count = request->unerased_replica_count;
     session->never_confirms_logs = !request->confirms_logs;
     if (!is_leaving(controller, broker->id)) {

@@ -313,6 +313,11 @@ static void check_request(struct alteration *self)
     } else if (request->operation == HEALING_START && self->healing->state == HEALING_UNSUPPORTED) {
         REFUSE(self, UNSUPPORTED_VERSION, "self-healing is off, because %s",
                self->healing->state_reason.text);
+    } else if (request->operation == HEALING_START && request->trigger == HEALING_GROW &&
+               self->healing->previous_node_id >= 0) {
+        REFUSE(self, UNSUPPORTED_VERSION,
+               "self-healing adds no replicas while node %" PRId32 " runs 0.13.0; upgrade it",
+               self->healing->previous_node_id);
     }
     for (int32_t i = 0; i < self->brokers.count && !is_refused(self); i++) {
         int32_t id = self->brokers.ids[i];

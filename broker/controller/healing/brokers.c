@@ -83,6 +83,8 @@ static void decide_state(struct healing *healing, int32_t failed_count)
 {
     const struct controller *controller = healing->controller;
     int32_t kafka_id = mixed_cluster_find_kafka_node(controller);
+    healing->previous_node_id = mixed_cluster_find_previous_node(controller);
+    fingerprint_add(healing, healing->previous_node_id);
     healing->state = HEALING_ACTIVE;
     if (kafka_id >= 0) {
         healing->state = HEALING_UNSUPPORTED;

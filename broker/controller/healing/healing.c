@@ -130,6 +130,13 @@ void healing_on_commit(struct controller *controller)
     }
 }
 
+void healing_request_plan(struct controller *controller)
+{
+    if (controller->healing != NULL) {
+        controller->healing->plan.is_outdated = true;
+    }
+}
+
 void healing_on_unfence(struct controller *controller, int32_t broker_id,
                         struct record_list *records)
 {

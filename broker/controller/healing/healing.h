@@ -1,5 +1,5 @@
-/* Self-healing: the active controller rebuilds lost replicas, and drains, fills and rebalances
- * brokers, with ordinary reassignments (KIP-455). See broker/docs/repair.md.
+/* Self-healing: the active controller rebuilds lost replicas, adds missing ones, and drains, fills
+ * and rebalances brokers, with ordinary reassignments (KIP-455). See broker/docs/repair.md.
  *
  * Everything that must survive a failover is a row of the metadata (metadata/stored_tables.h).
  * Requests only write rows, and a loop compares the rows with the cluster. Event-loop thread only.
@@ -17,6 +17,8 @@ void healing_start(struct controller *controller);
 void healing_stop(struct controller *controller);
 /* Brings the next step forward, so that a move starts as soon as another completes. */
 void healing_on_commit(struct controller *controller);
+/* Makes the loop plan again soon, after a change that its observations do not show. */
+void healing_request_plan(struct controller *controller);
 /* Restarts the delay of a rebuild, even if no step runs before the broker fails again. May add a
  * record to `records`, the batch that unfences the broker. */
 void healing_on_unfence(struct controller *controller, int32_t broker_id,

@@ -91,13 +91,13 @@ struct goal_row {
 
 enum goal_action { ACTION_NONE, ACTION_PREVIEW, ACTION_MOVE };
 
-/* A move replaces exactly one replica; moves.c explains why. */
+/* A move replaces or adds exactly one replica; moves.c explains why. */
 struct planned_move {
     struct list node;
     struct partition_id partition;
     struct image_ids original;
     struct image_ids target;
-    int32_t source;
+    int32_t source;          /* NO_BROKER if the move only adds a replica */
     int32_t destination;     /* NO_BROKER to cancel the reassignment that adds `source` */
     int32_t partition_epoch; /* for a cancellation: the state in which it is safe */
     int64_t size_bytes;      /* -1 if unknown */
@@ -189,6 +189,11 @@ struct healing {
     /* The last plan of the disk relief has moves left, so the next goes below the threshold. */
     bool is_relief_unfinished;
     bool has_rack_violation;
+    bool has_missing_replica; /* A partition could get a replica that its topic's default asks for.
+                               */
+    /* A node that last ran 0.13.0, or -1. It could not read the rows of HEALING_GROW, and as a
+     * leader it would refuse writes during the copy, so that trigger waits for its upgrade. */
+    int32_t previous_node_id;
     /* The moves that the current fills and rebalance have completed, one entry for each. */
     struct replica_sizes balanced;
     uint64_t fingerprint; /* of the observations whose change calls for a new plan */

@@ -3,9 +3,10 @@
  * A move replaces exactly one replica. The record that adds the new replica to the ISR also removes
  * the old one, so completing a move never leaves fewer in-sync copies. Until then the new replica
  * counts for nothing, so cancelling does not either. A new replica cannot fetch past a damaged
- * batch, so the old one stays for as long as it may have the only intact copy.
+ * batch, so the old one stays for as long as it may have the only intact copy. A move of
+ * HEALING_GROW is the same without an old replica.
  *
- * A fifth of each broker's moves are kept for rebuilds, and only the replacement of a lost copy may
+ * A fifth of each broker's moves are kept for rebuilds, and only a lost or a missing copy may
  * take a disk above the threshold. Throttles and cordons follow from the rows, so no config is
  * written or left behind (replica/state/move_throttle.h, brokers/cordons.h).
  *
@@ -16,6 +17,8 @@
  * - The controller fails. A move's row is in the batch that starts it, so the next one takes over.
  */
 #include "broker/controller/healing/healing_internal.h"
+#include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/default_replication.h"
 
 enum {
     RUNNING_MAX = 2000,
@@ -67,7 +70,8 @@ const struct image_partition *move_running_partition(const struct image *image,
     const struct image_partition *partition =
         image_partition_of(image, &move->row.topic_id, move->row.partition);
     bool is_running = partition != NULL && owned_move_is_running(&move->row, partition) &&
-                      partition->adding.count == 1 && partition->removing.count == 1;
+                      partition->adding.count == 1 &&
+                      partition->removing.count == (move->goal.trigger != HEALING_GROW);
     return is_running ? partition : NULL;
 }
 
@@ -211,7 +215,8 @@ static bool delays_rebuild(const struct healing *healing, const struct move *mov
         const struct goal *goal = rebuild_of(healing, partition, i);
         is_awaited |= goal != NULL && goal->action == ACTION_MOVE;
     }
-    return is_awaited && ids_contain(partition->isr, partition->removing.ids[0]) &&
+    return is_awaited && partition->removing.count > 0 &&
+           ids_contain(partition->isr, partition->removing.ids[0]) &&
            !row_pins_partition(image, move->partition, HEALING_REBUILD, NULL);
 }
 
@@ -289,7 +294,7 @@ static bool reassign(struct healing *healing, const struct image_topic *topic,
         ASSERT(is_changed && after.leader == partition->leader &&
                ids_equal(after.isr, ids_without(&arena, partition->isr, partition->adding)));
         ASSERT(after.adding.count == (target != NULL) &&
-               after.removing.count == after.adding.count);
+               after.removing.count <= after.adding.count);
     }
     return has_leader;
 }
@@ -317,7 +322,7 @@ static void account_for_end(struct healing *healing, const struct move *move,
                 (struct replica_size){topic->id, partition->partition, move->size_bytes};
         }
         /* A rebuild leaves this to the periodic election, so that it interrupts no producer. */
-        if (move->goal.trigger != HEALING_REBUILD &&
+        if (move->goal.trigger != HEALING_REBUILD && move->goal.trigger != HEALING_GROW &&
             healing_broker_of(healing, partition->replicas.ids[0])->is_usable) {
             leader_rebalance_elect(healing->controller, topic, partition, &healing->records);
         }
@@ -410,6 +415,39 @@ static bool can_take_part(struct healing *healing, const struct goal *goal, int3
                           (struct evidence_scope){.leader = NO_BROKER}) == 0;
 }
 
+/* Checks that the topic's factor is still the controller's to raise. An operator may have set one
+ * since the plan, or on a broker that has yet to report to this controller. */
+static enum verdict check_growth(struct healing *healing, const struct planned_move *move)
+{
+    struct controller *controller = healing->controller;
+    const struct image *image = controller->image;
+    const struct image_topic *topic = image_topic_by_id(image, &move->partition.topic_id);
+    struct replication_choices choices = default_replication_find_choices(controller);
+    struct replication_defaults defaults;
+    if (!choices.is_complete) {
+        return VERDICT_WAIT;
+    }
+    bool is_wanted =
+        healing->previous_node_id < 0 && replication_defaults_find(image, topic, &defaults) &&
+        defaults.replication_factor > 0 &&
+        move->target.count <= default_replication_find_factor(controller, &choices, topic->name);
+    return is_wanted && capacity_spare_replicas(controller, image_broker(image, move->destination),
+                                                1, DEFAULT_REPLICATION_FACTOR) > 0
+               ? VERDICT_START
+               : VERDICT_DISCARD;
+}
+
+/* Only a copy that is lost or missing is worth taking a disk above the threshold. */
+static int find_free_percent(const struct healing *healing, const struct goal *goal,
+                             const struct planned_move *move,
+                             const struct image_partition *partition)
+{
+    bool adds_copy =
+        goal->id.trigger == HEALING_GROW ||
+        (trigger_vacates(goal->id.trigger) && !ids_contain(partition->isr, move->source));
+    return adds_copy ? 0 : 100 - healing->config.disk_threshold_percent;
+}
+
 /* Checks a planned move against the current state of the cluster. */
 static enum verdict check_planned(struct healing *healing, const struct goal *goal,
                                   const struct planned_move *move,
@@ -437,17 +475,12 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
         (ids_contain(partition->isr, move->source) ||
          rebuild_of(healing, partition, ids_index_of(partition->replicas, move->source)) == NULL);
     double bytes = destination->incoming_bytes + (double)countable_bytes(move->size_bytes);
-    /* Only the replacement of a lost copy is worth taking a disk above the threshold. */
-    int free_percent =
-        trigger_vacates(goal->id.trigger) && !ids_contain(partition->isr, move->source)
-            ? 0
-            : 100 - healing->config.disk_threshold_percent;
     if (is_source_back || row_pins_partition(image, move->partition, goal->id.trigger, NULL) ||
         lacks_space(usage, NULL, bytes, DISK_START_PERCENT) ||
-        lacks_space(usage, NULL, 0, free_percent)) {
+        lacks_space(usage, NULL, 0, find_free_percent(healing, goal, move, partition))) {
         return VERDICT_DISCARD;
     }
-    return VERDICT_START;
+    return goal->id.trigger == HEALING_GROW ? check_growth(healing, move) : VERDICT_START;
 }
 
 static bool start_move(struct healing *healing, struct goal *goal,
@@ -455,7 +488,7 @@ static bool start_move(struct healing *healing, struct goal *goal,
 {
     const struct image_topic *topic =
         image_topic_by_id(healing->controller->image, &planned->partition.topic_id);
-    ASSERT(planned->target.count == partition->replicas.count);
+    ASSERT(planned->target.count == partition->replicas.count + (goal->id.trigger == HEALING_GROW));
     ASSERT(healing->state == HEALING_ACTIVE || goal->row.status == GOAL_REQUESTED);
     if (!reassign(healing, topic, partition, &planned->target)) {
         return false;

@@ -1,13 +1,15 @@
 /* Plans on a worker, from a clone of the image. Each plan also counts the replicas of every broker
- * and looks for rack violations, so the loop never visits all partitions.
+ * and looks for rack violations and missing replicas, so the loop never visits all partitions.
  *
  * A plan is due when the observations change or a goal has used up its moves, and otherwise at
  * growing intervals. Brokers are asked for the sizes of their replicas only if a goal needs a plan,
  * and a cluster without goals or metadata changes is not planned at all. */
 #include "broker/controller/brokers/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
+#include "broker/controller/topics/capacity.h"
 #include "broker/env/client_job.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/replication_defaults.h"
 #include "common/wire/messages/broker_heartbeat.h"
 
 enum {
@@ -25,6 +27,7 @@ struct counted_broker {
     int32_t replica_count;
     int32_t lost_count;
     struct lost_dirs lost_dirs;
+    bool takes_added_replicas; /* It is usable, and has the memory for another replica. */
     bool is_expected_back;  /* It is in maintenance, or has been down for less than the delay. */
     struct goal_plan *goal; /* its goal among those that are being planned together, or NULL */
     UT_hash_handle hh;
@@ -47,6 +50,9 @@ struct plan_job {
     struct preview preview;
     bool checks_racks;
     bool has_rack_violation;
+    bool may_add_replicas;
+    int32_t taker_count; /* the brokers with takes_added_replicas */
+    bool has_missing_replica;
     bool has_waiting_leader;
     bool has_moves;      /* A move is running, or has been planned to run. */
     bool may_free_space; /* The end of such a move may let a deferred change start. */
@@ -116,9 +122,37 @@ static struct placement_replica load_replica(struct plan_job *job,
                                       .removing = ids_contain(partition->removing, id)};
 }
 
+/* Returns the factor to which HEALING_GROW may raise the topic's, or 0. */
+static int32_t find_default_factor(const struct plan_job *job, const struct image_topic *topic)
+{
+    struct replication_defaults defaults;
+    return job->may_add_replicas && replication_defaults_find(job->image, topic, &defaults) &&
+                   !restores_is_pending(job->image, &topic->id)
+               ? MIN(defaults.replication_factor, STORED_MOVE_REPLICAS_MAX)
+               : 0;
+}
+
+/* Selects the partition for HEALING_GROW if it lacks a replica that some broker could take. A
+ * cluster that is simply small thus has no goal, rather than one that is blocked for ever. */
+static void select_if_short(struct plan_job *job, struct placement_partition *partition,
+                            int32_t factor)
+{
+    if (partition->replica_count >= factor) {
+        return;
+    }
+    int32_t possible = job->taker_count;
+    FOR_EACH(replica, partition->replicas, partition->replica_count) {
+        possible += !broker_of(job, replica->broker)->takes_added_replicas;
+    }
+    partition->replication_factor = MIN(factor, possible);
+    partition->selected = partition->replica_count < possible;
+    job->has_missing_replica |= partition->selected;
+}
+
 static void load_topic(struct plan_job *job, const struct image_topic *topic)
 {
     int first = job->cluster.partition_count;
+    int32_t default_factor = find_default_factor(job, topic);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct image_partition *partition = topic->partitions[i];
         if (partition == NULL) {
@@ -150,6 +184,7 @@ static void load_topic(struct plan_job *job, const struct image_topic *topic)
                 before < 0 || bytes < 0 ? 0 : (bytes - before) / job->previous_age_s,
             .replicas = replicas,
             .replica_count = count};
+        select_if_short(job, &job->partitions[at], default_factor);
     }
 }
 
@@ -331,6 +366,49 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
     }
 }
 
+/* Splits a change of HEALING_GROW into moves that add one replica each. */
+static void add_growth(struct plan_job *job, const struct placement_change *change,
+                       struct goal_plan *goal)
+{
+    const struct partition_origin *origin = &job->origins[change->partition];
+    struct image_ids wanted = {change->replicas, change->replica_count};
+    struct image_ids current = origin->partition->replicas;
+    ASSERT(wanted.count > current.count && ids_contain_all(wanted, current));
+    if (!job->may_free_space) {
+        add_obstacle(job, goal, (enum obstacle)PLACEMENT_CAUSE_NO_SPACE, origin->id);
+        return;
+    }
+    int32_t *ids = arena_array(&job->arena, (size_t)wanted.count, sizeof *ids);
+    memcpy(ids, current.ids, (size_t)current.count * sizeof *ids);
+    for (int32_t count = current.count; count < wanted.count; count++) {
+        struct image_ids original = {ids, count};
+        ids[count] =
+            choose_destination(job, ids_without(&job->scratch, wanted, original), original);
+        struct planned_move move = {.partition = origin->id,
+                                    .original = original,
+                                    .target = {ids, count + 1},
+                                    .source = NO_BROKER,
+                                    .destination = ids[count],
+                                    .size_bytes = job->partitions[change->partition].size_bytes};
+        add_move(job, goal, arena_dup(&job->arena, &move, sizeof move), change->deferred);
+    }
+}
+
+/* Returns the cluster as HEALING_GROW sees it. A missing replica is as urgent as a lost one, so it
+ * may take a disk above the threshold. Unlike a rebuild, it needs more memory than before. */
+static struct placement_cluster view_for_growth(struct plan_job *job)
+{
+    struct placement_cluster cluster = job->cluster;
+    struct placement_broker *brokers =
+        arena_dup(&job->scratch, cluster.brokers, (size_t)cluster.broker_count * sizeof *brokers);
+    FOR_EACH_MUTABLE(broker, brokers, cluster.broker_count) {
+        broker->cordoned = !broker_of(job, broker->id)->takes_added_replicas;
+    }
+    cluster.brokers = brokers;
+    cluster.threshold_percent = 0;
+    return cluster;
+}
+
 static void add_cancellation(struct plan_job *job, struct goal_plan *goal,
                              const struct partition_origin *origin)
 {
@@ -431,13 +509,15 @@ static void plan_goals(struct plan_job *job, enum healing_trigger trigger, enum 
         return;
     }
     mark_partitions(job, trigger);
-    struct placement plan = placement_plan(&job->cluster, input, &job->scratch);
+    bool grows = trigger == HEALING_GROW;
+    struct placement_cluster cluster = grows ? view_for_growth(job) : job->cluster;
+    struct placement plan = placement_plan(&cluster, input, &job->scratch);
     job->may_free_space = job->has_moves;
     for (int i = 0; i < plan.count; i++) {
         job->may_free_space |= !plan.changes[i].deferred;
     }
     for (int i = 0; i < plan.count; i++) {
-        add_change(job, &plan.changes[i], first);
+        (grows ? add_growth : add_change)(job, &plan.changes[i], first);
     }
     for (int i = 0; i < plan.blocked_count; i++) {
         add_blocked(job, &plan.blocked[i], first);
@@ -515,6 +595,7 @@ static void adopt_plan(void *ctx)
     healing->plan.sizes = job->sizes;
     job->sizes = (struct replica_sizes){0};
     healing->has_rack_violation = job->has_rack_violation;
+    healing->has_missing_replica = job->has_missing_replica;
     healing->plan.may_hide_rack_violation = job->checks_racks && job->has_waiting_leader;
     healing->plan.job = NULL;
     healing->plan.exists = true;
@@ -561,6 +642,10 @@ static void add_broker(struct plan_job *job, const struct image_broker *registra
     broker->is_expected_back =
         !observed->is_usable && !cordons_exclude_broker(job->image, registration) &&
         (broker->input.evacuated || observed->absent_ms < job->healing->config.rebuild_delay_ms);
+    broker->takes_added_replicas =
+        observed->is_usable && capacity_spare_replicas(job->healing->controller, registration, 1,
+                                                       DEFAULT_REPLICATION_FACTOR) > 0;
+    job->taker_count += broker->takes_added_replicas;
     job->checks_racks |= registration->rack != NULL;
     if (usage != NULL && usage->dir_count > 0) {
         size_t count = (size_t)usage->dir_count;
@@ -601,6 +686,7 @@ static struct plan_job *new_job(struct healing *healing, const struct client_job
         job->has_moves |= CONTAINER_OF(node, struct move, node)->stall == OBSTACLE_NONE;
     }
     job->cluster.threshold_percent = healing->config.disk_threshold_percent;
+    job->may_add_replicas = healing->previous_node_id < 0;
     job->cluster.reserve_percent = DISK_START_PERCENT;
     FOR_EACH_BROKER(registration, job->image) {
         add_broker(job, registration);

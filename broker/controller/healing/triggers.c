@@ -30,6 +30,12 @@ static enum cause find_new_broker(const struct healing *healing,
     return is_new && broker->is_usable ? CAUSE_PLACEMENT : CAUSE_NONE;
 }
 
+static enum cause find_missing_replica(const struct healing *healing,
+                                       const struct healing_broker *broker UNUSED)
+{
+    return healing->has_missing_replica ? CAUSE_PLACEMENT : CAUSE_NONE;
+}
+
 static const struct trigger triggers[HEALING_TRIGGER_COUNT] = {
     [HEALING_REBUILD] = {.placement = PLACEMENT_VACATE,
                          .rule = "to replace a lost replica",
@@ -51,6 +57,10 @@ static const struct trigger triggers[HEALING_TRIGGER_COUNT] = {
                       .reason = "the broker has less than its share of the replicas",
                       .awaits_stable_brokers = true},
     [HEALING_REBALANCE] = {.placement = PLACEMENT_BYTES, .rule = "to even out the brokers' data"},
+    [HEALING_GROW] = {.placement = PLACEMENT_REPLICATION_FACTOR,
+                      .rule = "to reach the default replication factor",
+                      .find_cause = find_missing_replica,
+                      .reason = "some topics got too few replicas when there were fewer brokers"},
 };
 
 const struct trigger *trigger_of(enum healing_trigger trigger)

@@ -40,6 +40,7 @@
  * Kafka clears all of a topic's ELRs whenever its min.insync.replicas changes (ClearElrRecord).
  * This controller clears only those whose high watermark can then advance. */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/min_isr.h"
 #include "common/wire/kafka_error.h"
 
 static const char feature[] = "eligible.leader.replicas.version";
@@ -68,15 +69,14 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
     return own > controller->brokers_min_isr ? own : controller->brokers_min_isr;
 }
 
-/* Returns true if the ISR has at least min.insync.replicas members.
- *
- * Partition leaders cap min.insync.replicas at the replication factor, but this check does not need
- * to. The cap matters only when all replicas are in the ISR, and then the ELR is empty anyway. */
+/* Returns true if the ISR has at least min.insync.replicas members, capped as the leader caps it
+ * once the ELR is empty. */
 bool elr_high_watermark_can_advance(const struct partition_change *change,
                                     const struct image_partition *partition)
 {
     ASSERT(change->min_isr > 0);
-    return partition->isr.count >= change->min_isr;
+    return partition->isr.count >=
+           min_isr_required(change->min_isr, min_isr_controller_cap(partition));
 }
 
 /* Returns `current` if it has the same brokers as `ids`, and `ids` otherwise. This avoids writing a

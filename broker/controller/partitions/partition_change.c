@@ -122,7 +122,7 @@ struct image_ids partition_change_healthy_isr(const struct partition_change *cha
 
 bool partition_change_isr_suffices(const struct partition_change *change, struct image_ids isr)
 {
-    return isr.count >= min_isr_required(change->min_isr, change->partition->replicas.count);
+    return isr.count >= min_isr_required(change->min_isr, min_isr_leader_cap(change->partition));
 }
 
 bool partition_change_drop_unhealthy(struct partition_change *change)

@@ -12,6 +12,7 @@
  * - NO_REASSIGNMENT_IN_PROGRESS: there is nothing to cancel. */
 #include "broker/controller/security/policies.h"
 #include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/default_replication.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
@@ -104,6 +105,10 @@ static enum kafka_error start_reassignment(struct reassign_context *context,
     if (target.count > reassign_target_count(current)) {
         RETURN_IF_ERROR(capacity_admit_replicas(context->controller, context->topic->name,
                                                 current->replicas, target, &context->text));
+    }
+    if (target.count != reassign_target_count(current)) {
+        default_replication_on_factor(context->controller, context->topic, target.count,
+                                      context->records);
     }
     struct partition_change change =
         partition_change_of(context->controller, context->topic, current, context->call->arena,

@@ -91,6 +91,28 @@ bool policies_agree(const struct image *image, const struct broker_settings *set
     return true;
 }
 
+bool policies_allow_number(const struct controller *controller, const char *topic, const char *name,
+                           int64_t number)
+{
+    const struct image *image = controller->image;
+    if (stored_table_count(image, STORED_POLICIES) == 0 || policy_topic_is_exempt(topic)) {
+        return true;
+    }
+    LOCAL_ARENA(arena);
+    for (size_t size = strlen(topic);; size--) {
+        struct policy_rule rule;
+        struct err_text text;
+        if (read_rule(find_rule(image, topic, size, name), &arena, &rule) &&
+            policy_rule_parse(&rule, controller->config.settings, &arena, &text) &&
+            !policy_rule_allows_number(&rule, number)) {
+            return false;
+        }
+        if (size == 0 || replaces_shorter(image, topic, size, name)) {
+            return true;
+        }
+    }
+}
+
 static void preview_topic(const struct image *image, const struct policy_rule *rule,
                           const struct policy_scan *scan, int64_t *items_left,
                           const struct image_topic *stored, struct policy_topic *topic)

@@ -32,6 +32,10 @@ struct policies {
  * rule that this affects contradicts one of a shorter prefix. */
 bool policies_agree(const struct image *image, const struct broker_settings *settings,
                     const char *prefix, const char *name, struct err_text *text);
+/* Returns true if the topic's rules of this name, which must be about a number, all allow `number`.
+ * It reads the rows, so it also works outside a request. */
+bool policies_allow_number(const struct controller *controller, const char *topic, const char *name,
+                           int64_t number);
 /* Adds the topics to rule->used. Returns false if *items_left is used up first. */
 bool policies_scan(const struct image *image, struct policy_rule *rule, struct policy_scan *scan,
                    int64_t *items_left);

@@ -225,6 +225,11 @@ static bool allows_value(const struct policy_rule *rule, struct policy_value val
                : values_contain(rule->listed, value) == (rule->form == POLICY_ONLY);
 }
 
+bool policy_rule_allows_number(const struct policy_rule *rule, int64_t number)
+{
+    return allows_value(rule, (struct policy_value){.number = (long double)number});
+}
+
 /* A range of one number lists that number. */
 static bool lists_allowed_values(const struct policy_rule *rule)
 {

@@ -78,6 +78,8 @@ void policy_rule_free(struct policy_rule *rule); /* May be repeated. */
 const char *policy_rule_violation(const struct policy_rule *rule, const struct image *image,
                                   const struct policy_topic *before,
                                   const struct policy_topic *after, struct arena *arena);
+/* Returns true if a rule for a number, such as replication.factor, allows this one. */
+bool policy_rule_allows_number(const struct policy_rule *rule, int64_t number);
 /* Returns what the topic adds to a total: 0 for any other rule, and -1 if it is unlimited. */
 policy_amount policy_rule_amount(const struct policy_rule *rule, const struct policy_topic *topic);
 /* Returns true if the verdict depends on the topic's replication factors. */

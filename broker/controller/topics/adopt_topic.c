@@ -14,6 +14,7 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/security/policies.h"
 #include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/default_replication.h"
 #include "broker/controller/topics/name_epochs.h"
 #include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/held_topics.h"
@@ -214,6 +215,12 @@ static enum kafka_error add_topic(struct adoption *self)
         spare.replicas += spare.replication_factor;
     }
     add_rows(self, spare.leader_epoch);
+    /* The topic gets the default minimum once its replicas are in sync. An internal topic gets a
+     * row only if it has too few of them, as after an upgrade. */
+    if (broker_topic_index_of(self->name) < 0) {
+        default_replication_add_row(self->controller, self->name, &request->topic_id,
+                                    (struct replication_defaults){0}, self->records);
+    }
     RETURN_IF_ERROR(
         policies_check(self->controller, &(struct policy_topic){0}, &planned, &self->text));
     RETURN_IF_ERROR(capacity_admit_records(self->controller, self->name, CAPACITY_RECOVERY,

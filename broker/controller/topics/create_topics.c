@@ -2,6 +2,7 @@
  * in one batch. */
 #include "broker/controller/security/policies.h"
 #include "broker/controller/topics/capacity.h"
+#include "broker/controller/topics/default_replication.h"
 #include "broker/controller/topics/name_epochs.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/base/quantity.h"
@@ -11,8 +12,6 @@
 #include "common/wire/mirror.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
-
-enum { SOURCE_TOPIC = 1 }; /* Kafka's ConfigSource.DYNAMIC_TOPIC_CONFIG */
 
 typedef __typeof__(((struct create_topics_response_topic *)0)->configs) response_configs;
 
@@ -32,6 +31,7 @@ struct creation {
     struct restore_demand *demand;
     enum capacity_class class;
     struct policy_topic planned;
+    struct replication_defaults replication; /* the defaults that have been added to `requested` */
     struct err_text text;
 };
 
@@ -117,7 +117,7 @@ static enum kafka_error assign_by_placement(struct creation *creation)
     struct controller *controller = creation->controller;
     int32_t count = creation->requested->num_partitions;
     int32_t factor = creation->requested->replication_factor;
-    if (factor == 0 || factor < -1) {
+    if (factor <= 0) {
         return ERR_FAIL(&creation->text, KAFKA_INVALID_REPLICATION_FACTOR,
                         "Replication factor must be larger than 0, or -1 for the default");
     }
@@ -127,7 +127,6 @@ static enum kafka_error assign_by_placement(struct creation *creation)
                         "more, or -1 for the default");
     }
     count = count == -1 ? controller->config.num_partitions : count;
-    factor = factor == -1 ? controller->config.default_replication_factor : factor;
     struct new_replicas placement;
     if (!placement_assign(controller, NULL, count, factor, creation->demand, creation->call->arena,
                           &placement, &creation->text)) {
@@ -234,7 +233,8 @@ static void fill_response_configs(struct creation *creation)
         out->count += i == out->count; /* As in Kafka, an internal config is listed if it is set. */
         out->items[i].name = name;
         out->items[i].value = requested->configs.items[k].value;
-        out->items[i].config_source = SOURCE_TOPIC;
+        bool is_default = creation->replication.min_isr > 0 && wire_str_is(name, MIN_ISR_CONFIG);
+        out->items[i].config_source = is_default ? CONFIG_SOURCE_DEFAULT : CONFIG_SOURCE_TOPIC;
     }
 }
 
@@ -267,6 +267,11 @@ static enum kafka_error create(struct creation *creation)
     RETURN_IF_ERROR(create_topics_check_name(creation->controller->image, creation->requested->name,
                                              creation->call->arena, &creation->text));
     creation->name = wire_str_dup(creation->call->arena, creation->requested->name);
+    struct create_topics_request_topic *completed =
+        arena_dup(creation->call->arena, creation->requested, sizeof *completed);
+    creation->replication = default_replication_apply(creation->controller, creation->name,
+                                                      completed, creation->call->arena);
+    creation->requested = completed;
     creation->id = env_random_uuid(creation->controller->env);
     creation->leader_epoch =
         MAX(creation->leader_epoch, name_epochs_first(creation->controller, creation->name));
@@ -281,6 +286,8 @@ static enum kafka_error create(struct creation *creation)
     enum kafka_error error =
         planned->is_manual ? assign_manually(creation) : assign_by_placement(creation);
     RETURN_IF_ERROR(error);
+    default_replication_add_row(creation->controller, creation->name, &creation->id,
+                                creation->replication, creation->records);
     planned->name = creation->name;
     planned->partition_count = creation->result->num_partitions;
     policy_topic_add_factor(planned, creation->result->replication_factor);

@@ -413,10 +413,7 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
                       struct err_text *text)
 {
     ASSERT(partition_count > 0 && replication_factor > 0);
-    int32_t usable = 0;
-    FOR_EACH_BROKER(broker, controller->image) {
-        usable += !cordons_exclude_broker(controller->image, broker);
-    }
+    int32_t usable = cordons_count_usable_brokers(controller->image);
     if (replication_factor > usable) {
         return reject_replication_factor(replication_factor, usable, text);
     }

@@ -6,7 +6,7 @@
 #include "common/credentials/initial_user.h"
 #include "common/sasl/password_hash.h"
 
-enum { DEFAULT_PORT = 9092, REPLICAS_MAX = 3, USER_NAME_MAX_BYTES = 200 };
+enum { DEFAULT_PORT = 9092, USER_NAME_MAX_BYTES = 200 };
 
 #define MECHANISMS "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"
 
@@ -234,7 +234,7 @@ static void add(struct dev_node *node, const char *setting)
     node->settings[node->setting_count++] = setting;
 }
 
-static void add_defaults(struct dev_node *node, int replicas, struct arena *arena)
+static void add_defaults(struct dev_node *node, struct arena *arena)
 {
     static const char *const group_types[] = {"consumer", "share", "streams"};
     FOR_EACH(setting, default_settings, ARRAY_LENGTH(default_settings)) {
@@ -246,12 +246,8 @@ static void add_defaults(struct dev_node *node, int replicas, struct arena *aren
         add(node, arena_printf(arena, "group.%s.heartbeat.interval.ms=100", *type));
         add(node, arena_printf(arena, "group.%s.min.heartbeat.interval.ms=1", *type));
     }
-    add(node, arena_printf(arena, "default.replication.factor=%d", replicas));
-    for (int i = 0; i <= INTERNAL_TOPIC_COUNT; i++) {
-        const struct internal_topic *topic =
-            i < INTERNAL_TOPIC_COUNT ? &internal_topics[i] : &remote_log_metadata_topic;
-        add(node, arena_printf(arena, "%s=1", topic->partitions_setting));
-        add(node, arena_printf(arena, "%s=%d", topic->replication_factor_setting, replicas));
+    for (int i = 0; i < BROKER_TOPIC_COUNT; i++) {
+        add(node, arena_printf(arena, "%s=1", broker_topic_at(i)->partitions_setting));
     }
 }
 
@@ -335,7 +331,7 @@ struct dev_node dev_plan_describe_node(struct dev_plan *plan, int id)
     add(&node, arena_printf(arena, "cluster.id=%s", UUID_TEXT(&plan->cluster_id)));
     add(&node, arena_printf(arena, "node.id=%d", id));
     add(&node, arena_printf(arena, "log.dirs=%s/node-%d", plan->directory, id));
-    add_defaults(&node, MIN(plan->node_count, REPLICAS_MAX), arena);
+    add_defaults(&node, arena);
     add_security(&node, plan);
     FOR_EACH(assignment, plan->overrides, plan->override_count) {
         add(&node, *assignment);

@@ -8,6 +8,7 @@
  * partition deleted while its log is opening is removed once the open finishes. A recreated
  * partition waits until the old directory is deleted. A directory left by an older topic with the
  * same name is renamed to "-stray". */
+#include "broker/metadata/min_isr.h"
 #include "broker/replica/follower/compaction_copy.h"
 #include "broker/replica/follower/fetcher.h"
 #include "broker/replica/follower/follower.h"
@@ -469,6 +470,8 @@ static void apply_role(struct replica *replica, const struct image_partition *pa
     if (replica->manager->config.rpc != NULL) {
         replica->handover_cause = partition->handover;
     }
+    /* An AlterPartition response does not say whether its change has completed a reassignment. */
+    replica->min_isr_cap = min_isr_leader_cap(partition);
     if (!new_epoch && partition->partition_epoch <= replica->partition_epoch) {
         return; /* This partition epoch was already applied from an AlterPartition response. */
     }

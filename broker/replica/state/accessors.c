@@ -76,7 +76,7 @@ void replica_clamp_high_watermark(struct replica *replica)
 
 int32_t replica_min_isr(const struct replica *replica)
 {
-    return min_isr_required(replica->settings->log.min_insync_replicas, replica->replica_count);
+    return min_isr_required(replica->settings->log.min_insync_replicas, replica->min_isr_cap);
 }
 
 int32_t replica_isr_count(const struct replica *replica)

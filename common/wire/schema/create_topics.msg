@@ -9,6 +9,9 @@ request create_topics_request versions 2-7 flexible 5- key 19
     configs []config 0-
       name string 0-
       value string 0- null 0-
+    # A broker sets these two for an internal topic. A controller that does not know them takes the values as they are.
+    has_default_factor bool 5- tag 10950 5- ignorable  # Nobody chose replication_factor, so fewer brokers may do for now.
+    has_default_min_isr bool 5- tag 10951 5- ignorable  # Nobody chose the min.insync.replicas in configs.
   timeout_ms int32 0- default 60000
   validate_only bool 1-
 response create_topics_response versions 2-7 flexible 5- key 19

@@ -36,6 +36,11 @@ data stored_cancelled_move versions 0 flexible 0- key 20011
     trigger int8 0-
     broker_id int32 0-
 
+# See broker/metadata/replication_defaults.h.
+data stored_replication_defaults versions 0 flexible 0- key 20040
+  replication_factor int16 0-
+  min_insync_replicas int32 0-
+
 data stored_block versions 0 flexible 0- key 20012
   blocked_ms int64 0-
   blocked_by string 0-

@@ -276,7 +276,7 @@ static bool is_barnabasd_config(const char *key)
         "remote.log.scrubber.read.max.bytes.per.day "
         "remote.backup.election.timeout.ms "
         "self.healing.disk.mode self.healing.disk.threshold.percent "
-        "self.healing.fill.mode self.healing.max.bytes.per.second "
+        "self.healing.fill.mode self.healing.grow.mode self.healing.max.bytes.per.second "
         "self.healing.max.failed.brokers self.healing.rack.mode "
         "self.healing.max.moves.per.broker self.healing.rebuild.mode "
         "self.healing.rebuild.delay.ms clock.confirmed.time.ms clock.trust.delay.ms",
@@ -370,6 +370,17 @@ static const char *value_in_force(const struct model_settings *s, const char *ke
     return text_number(config_value_scale(next->name, config_value_number(next->value)), out);
 }
 
+/* Setting a store's path again makes the broker reload it (KIP-226). The controller stores a
+ * cluster-wide minimum of 1 by itself, which applies to new topics only once an operator sets it.
+ */
+static bool has_effect_if_repeated(const struct action_spec *spec, struct config_change change)
+{
+    return change.value != NULL && !spec->undo &&
+           (strstr(change.key, "store.location") != NULL ||
+            (is_cluster_wide(spec) && strcmp(change.key, "min.insync.replicas") == 0 &&
+             strcmp(change.value, "1") == 0));
+}
+
 /* Adds one change of the resource that has the configs `s`. `t` is NULL unless that is a topic. */
 static void add_setting(struct planner *pl, const struct model_topic *t,
                         const struct model_settings *s, struct config_change change)
@@ -411,9 +422,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
         now = &shared;
     }
     add_inherited_values(plan, row, data, now);
-    /* Setting a store's path again makes the broker reload it (KIP-226). */
-    bool reloads = to != NULL && !pl->spec->undo && strstr(change.key, "store.location") != NULL;
-    if (str_equal(from, to) && !reloads) {
+    if (str_equal(from, to) && !has_effect_if_repeated(pl->spec, change)) {
         row->skip_reason = "unchanged";
         plan->change_count--;
     } else if (data->is_sensitive) {

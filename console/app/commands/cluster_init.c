@@ -149,12 +149,11 @@ static void print_next_steps(const struct cluster_dir *dir, const char *context)
     }
     if (!is_new && brokers >= LAYOUT_FULL_REPLICATION &&
         cluster_layout_count_brokers(&dir->before) < LAYOUT_FULL_REPLICATION) {
-        printf("  barnabas -c %s topic alter TOPIC --replication-factor 3    # for each topic\n",
+        printf("  barnabas -c %s healing describe    # shows the replicas that topics still lack\n",
                context);
-        printf(
-            "  barnabas -c %s topic alter __consumer_offsets --replication-factor 3    # likewise "
-            "__transaction_state, __share_group_state and __remote_log_metadata, if they exist\n",
-            context);
+        printf("  barnabas -c %s topic alter TOPIC --replication-factor 3    # for each topic that "
+               "chose fewer, or is older than 0.14.0\n",
+               context);
         printf("  barnabas -c %s cluster alter min.insync.replicas=2\n", context);
     }
     if (is_new) {

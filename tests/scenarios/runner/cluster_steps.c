@@ -11,6 +11,7 @@
 static const char common_settings[] = "cluster.id=" CLUSTER_ID "\n"
                                       "log.retention.ms=-1\n"
                                       "metadata.max.idle.interval.ms=0\n"
+                                      "min.insync.replicas=1\n"
                                       "offsets.topic.num.partitions=1\n"
                                       "transaction.state.log.num.partitions=1\n";
 

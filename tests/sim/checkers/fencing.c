@@ -100,7 +100,7 @@ static bool count_short_isrs(void *ctx, const struct image_topic *topic)
         /* The same change may complete an operator's reassignment to a single replica. */
         census->short_count += partition->isr.count <
                                min_isr_required(elr_min_isr(census->controller, image, topic->name),
-                                                partition->replicas.count);
+                                                min_isr_leader_cap(partition));
     }
     return true;
 }

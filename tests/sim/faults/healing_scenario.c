@@ -338,6 +338,7 @@ struct healing_scenario *healing_scenario_new(struct simulation *run)
         healing->modes[automatic[i]] =
             drawn < 7 ? HEALING_MODE_AUTO : (drawn < 9 ? HEALING_MODE_PROPOSE : HEALING_MODE_OFF);
     }
+    healing->modes[HEALING_GROW] = HEALING_MODE_AUTO;
     healing->delay_ms = random_below(run, 6000);
     /* At the lower rates, moves last long enough to overlap with faults and commands. */
     healing->bytes_per_second = INT64_C(1000) << random_below(run, 10);

@@ -44,7 +44,8 @@ static int32_t effective_min_isr(const struct image *image, const struct image_t
     const char *value = image_config_value(image, IMAGE_RESOURCE_TOPIC, source->name, key);
     value = value != NULL ? value : image_config_value(image, IMAGE_RESOURCE_BROKER, "", key);
     int32_t min_value = value == NULL ? 1 : (int32_t)strtol(value, NULL, 10);
-    return min_value < p->replicas.count ? min_value : p->replicas.count;
+    int32_t cap = p->replicas.count - (p->elr.count > 0 ? 0 : p->adding.count);
+    return min_value < cap ? min_value : cap;
 }
 
 bool durability_check(struct durability_model *model, const struct image *image,

@@ -107,6 +107,9 @@ void fixture_start(struct fixture *fixture, const struct controller_config *conf
                                        .voter_at = voter_at,
                                        .ctx = fixture};
     struct controller_config used = config == NULL ? defaults : *config;
+    /* As if the node's file had both settings. test_default_replication.c covers the defaults. */
+    used.configured.min_isr = used.min_insync_replicas;
+    used.configured.factors[CONFIGURED_DEFAULT_FACTOR] = 1;
     used.feature_count = 3; /* Omit the features that affect only brokers. */
     fixture->controller = controller_new(fixture->env, &used, &writer);
     if (active) {

@@ -64,7 +64,8 @@ static size_t topic_count(const struct slices *s)
 
 static void assert_created_and_then_fenced(const struct slices *s)
 {
-    assert_int_equal(s->fixture.batches[s->batches_before].records, 2 * TOPICS);
+    /* Each topic has a TopicRecord, a PartitionRecord and the row of its replication defaults. */
+    assert_int_equal(s->fixture.batches[s->batches_before].records, 3 * TOPICS);
     for (int i = 0; i < TOPICS; i++) {
         assert_int_equal(fixture_partition(&s->fixture, s->names[i], 0)->leader, -1);
     }

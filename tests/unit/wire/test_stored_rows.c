@@ -41,6 +41,8 @@ static const struct sample {
      "sentMs':6,'movesDone':7,'bytesDone':8}"},
     {STORED_MAINTENANCE, "-1004", "4", "@v0:0000019b76daa80000", "{'number':1767225600000}"},
     {STORED_CANCELLED_MOVES, "-1006", ID ":3", "@v0:040000000400", "{'trigger':4,'brokerId':4}"},
+    {STORED_REPLICATION_DEFAULTS, "-1008", ID, "@v0:00030000000200",
+     "{'replicationFactor':3,'minInsyncReplicas':2}"},
     {STORED_EVACUATIONS, "-1007", "4", "@v0:000000000000000300", "{'number':3}"},
     {STORED_POLICIES, "-1030", "team-a. partitions", "@v0:06312e2e323400", "{'text':'1..24'}"},
     {STORED_BLOCKED_PRINCIPALS, "-1040", "User:eve",

@@ -29,7 +29,7 @@ static enum err parse_goal(struct action_spec *spec, struct err_text *text)
     }
     return ERR_FAIL(
         text, ERR_INVALID,
-        "expected rebuild, drain or fill with a broker id, or rack, disk or rebalance alone");
+        "expected rebuild, drain or fill with a broker id, or rack, disk, grow or rebalance alone");
 }
 
 static bool is_in_effect(struct action_healing request, const struct model *m)

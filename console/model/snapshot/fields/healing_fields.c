@@ -63,7 +63,8 @@ GETTER(get_goal_broker, it->broker == MODEL_NO_BROKER ? MODEL_NONE : it->broker)
 GETTER(get_goal_state, healing_goal_state_name((int)it->state))
 struct field_table goal_fields = TABLE(
     {1, AT(trigger), FIELD_BOUNDED, .max = HEALING_TRIGGER_COUNT, .get = get_goal_trigger,
-        OUTPUT("goal", TEXT, "goal", "`rebuild`, `drain`, `rack`, `disk`, `fill` or `rebalance`")},
+        OUTPUT("goal", TEXT, "goal",
+            "`rebuild`, `drain`, `rack`, `disk`, `fill`, `rebalance` or `grow`")},
     {2, AT(broker), FIELD_NUMBER, .get = get_goal_broker,
         OUTPUT("broker", ID, "broker", "`null` for the whole cluster")},
     {3, AT(state), FIELD_BOUNDED, .max = HEALING_GOAL_DONE + 1, .get = get_goal_state,
