@@ -44,10 +44,6 @@ struct image;
 struct topic_creator_config {
     const struct broker_settings *settings;
     struct rpc *rpc;
-    /* Returns true if this node is the whole cluster. Internal topics then get one replica, unless
-     * their replication factor is set. */
-    bool (*is_single_node)(void *ctx);
-    void *ctx;
     const struct image *image; /* May be NULL. Nothing is created while it awaits an adoption. */
 };
 

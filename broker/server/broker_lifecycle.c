@@ -461,6 +461,9 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     request->want_shut_down = self->shutting_down;
     int32_t min_isr = settings_int(broker->settings->values, "min.insync.replicas");
     request->min_insync_replicas = min_isr > 1 ? min_isr : 0;
+    struct configured_replication configured = configured_replication_of(broker->settings->values);
+    configured_replication_report(arena_dup(&self->request.arena, &configured, sizeof configured),
+                                  request);
     hung_disks_fill_heartbeat(broker, request);
     request->confirms_logs = true;
     log_position_report_fill(broker, request);

@@ -23,7 +23,6 @@
 #include "broker/server/clock_check.h"
 #include "broker/server/cluster_id.h"
 #include "broker/server/formatted_dirs.h"
-#include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/scrape/metrics_request.h"
 #include "broker/server/scrape/scrape.h"
@@ -646,8 +645,7 @@ static void create_clients(struct broker *broker)
         .fetcher_connected = network_offload_fetcher,
         .ctx = &broker->sockets};
     broker->rpc = broker_client_new(broker->env, &client);
-    struct topic_creator_config creator = {broker->settings, broker->rpc,
-                                           internal_topics_is_single_node, broker, broker->image};
+    struct topic_creator_config creator = {broker->settings, broker->rpc, broker->image};
     broker->topic_creator = topic_creator_new(broker->env, &creator);
     broker->batcher = rpc_batcher_new(broker->env, broker->node_id, broker->image, broker->rpc,
                                       broker->topic_creator);
