@@ -301,6 +301,21 @@ void env_close(struct env *env, env_conn conn, bool flush_first)
     env->ops->close(env, conn, flush_first);
 }
 
+void env_half_close(struct env *env, env_conn conn)
+{
+    env->ops->half_close(env, conn);
+}
+
+void env_reset(struct env *env, env_conn conn)
+{
+    env->ops->reset(env, conn);
+}
+
+void env_reset_when_idle(struct env *env, env_conn conn)
+{
+    env->ops->reset_when_idle(env, conn);
+}
+
 struct env_file *env_file_ref(struct env_file *file)
 {
     uint32_t before = atomic_fetch_add_explicit(&file->refs, 1, memory_order_relaxed);

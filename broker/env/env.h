@@ -431,6 +431,16 @@ void env_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_b
 /* Closes the connection without further callbacks. Queued output is discarded unless flush_first is
  * set. */
 void env_close(struct env *env, env_conn conn, bool flush_first);
+/* Ends the output of an established connection after the queued part, so that the peer reads the
+ * end of the stream. Its frames still arrive, until it closes the connection. Nothing may be sent
+ * afterwards. */
+void env_half_close(struct env *env, env_conn conn);
+/* Closes an established connection with a TCP reset, and discards its queued output. The peer's
+ * next write then fails. After env_close(), that write would succeed, and its bytes be lost. */
+void env_reset(struct env *env, env_conn conn);
+/* Resets a half-closed connection at the next moment when all the input that has arrived has been
+ * delivered. The `closed` callback then runs. */
+void env_reset_when_idle(struct env *env, env_conn conn);
 
 /* The rest of this header is for implementations of the interface. */
 
@@ -456,6 +466,9 @@ struct env_ops {
     void (*conn_pause)(struct env *env, env_conn conn, bool paused);
     void (*conn_set_max_frame)(struct env *env, env_conn conn, uint32_t max_frame_bytes);
     void (*close)(struct env *env, env_conn conn, bool flush_first);
+    void (*half_close)(struct env *env, env_conn conn);
+    void (*reset)(struct env *env, env_conn conn);
+    void (*reset_when_idle)(struct env *env, env_conn conn);
     bool (*file_stayed_watched)(const struct env_file *file, int64_t at, size_t size,
                                 int64_t since_ms);
     bool (*file_stayed_cached)(const struct env_file *file, int64_t at, size_t size,

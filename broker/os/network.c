@@ -333,3 +333,29 @@ void os_close(struct env *env, env_conn handle, bool flush_first)
         net_close(net, flush_first);
     }
 }
+
+static void call_with_net(struct env *env, env_conn handle, void (*function)(struct net_conn *net))
+{
+    const struct os_conn *conn = os_conn_find((const struct os *)env, handle);
+    if (conn != NULL && conn->net != NULL) {
+        function(conn->net);
+    } else if (conn != NULL) {
+        offloaded_call(conn->offloaded, function);
+    }
+}
+
+void os_half_close(struct env *env, env_conn handle)
+{
+    call_with_net(env, handle, net_conn_half_close);
+}
+
+void os_reset(struct env *env, env_conn handle)
+{
+    call_with_net(env, handle, net_conn_reset_on_close);
+    os_close(env, handle, false);
+}
+
+void os_reset_when_idle(struct env *env, env_conn handle)
+{
+    call_with_net(env, handle, net_conn_reset_when_idle);
+}

@@ -266,6 +266,11 @@ static void run_command(struct network_thread *thread, struct network_command *c
     case COMMAND_RECALL:
         answer_recall(conn);
         break;
+    case COMMAND_CALL:
+        if (conn->on_thread.net != NULL) {
+            command->function(conn->on_thread.net);
+        }
+        break;
     case COMMAND_CLOSE:
         close_conn(conn, command->flush_first);
         break;

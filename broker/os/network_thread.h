@@ -98,6 +98,7 @@ enum network_command_kind {
     COMMAND_RESUME,
     COMMAND_SET_INSPECTOR,
     COMMAND_RECALL,
+    COMMAND_CALL,
     COMMAND_CLOSE,
     /* The remaining commands have no connection. */
     COMMAND_PREFETCH_DONE,
@@ -113,6 +114,7 @@ struct network_command {
         struct net_piece piece;           /* COMMAND_SEND */
         bool allocate_frame;              /* COMMAND_RESUME: the result of `partial_frame` */
         struct frame_inspector inspector; /* COMMAND_SET_INSPECTOR */
+        void (*function)(struct net_conn *net); /* COMMAND_CALL */
         bool flush_first;                 /* COMMAND_CLOSE */
         struct net_wait *wait;            /* COMMAND_PREFETCH_DONE */
     };

@@ -155,8 +155,10 @@ static void return_to_loop(struct offloaded_conn *conn, struct net_conn *net)
     struct bytes *pending = &conn->on_loop.pending_commands;
     for (size_t at = 0; at < pending->size; at += sizeof(struct network_command)) {
         struct network_command *command = (void *)(pending->data + at);
-        if (command->kind != COMMAND_SEND) {
-            ASSERT(command->kind == COMMAND_SET_INSPECTOR);
+        if (command->kind == COMMAND_CALL && is_open) {
+            command->function(net);
+        } else if (command->kind != COMMAND_SEND) {
+            ASSERT(command->kind == COMMAND_SET_INSPECTOR || command->kind == COMMAND_CALL);
         } else if (is_open) {
             net_send(net, &command->piece, 1);
         } else {
@@ -274,6 +276,11 @@ void offloaded_pause(struct offloaded_conn *conn, bool paused)
     if (!paused && !list_empty(&conn->on_loop.inbox)) {
         env_post(&conn->thread->all->os->env, &conn->on_loop.deliver);
     }
+}
+
+void offloaded_call(struct offloaded_conn *conn, void (*function)(struct net_conn *net))
+{
+    add_conn_command(conn, COMMAND_CALL)->function = function;
 }
 
 void offloaded_close(struct offloaded_conn *conn, bool flush_first)

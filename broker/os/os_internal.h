@@ -286,6 +286,9 @@ size_t os_conn_queued(const struct env *env, env_conn conn);
 void os_conn_pause(struct env *env, env_conn conn, bool paused);
 void os_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes);
 void os_close(struct env *env, env_conn conn, bool flush_first);
+void os_half_close(struct env *env, env_conn conn);
+void os_reset(struct env *env, env_conn conn);
+void os_reset_when_idle(struct env *env, env_conn conn);
 void os_conns_invalidate(struct os *os); /* Invalidates all connection handles. */
 /* Returns NULL if the handle is stale or invalid. */
 struct os_conn *os_conn_find(const struct os *os, env_conn handle);
@@ -313,6 +316,8 @@ void os_prefetch_done(struct os *os, struct net_wait *wait);
 void offloaded_send(struct offloaded_conn *conn, const struct env_send_part *pieces, int count);
 size_t offloaded_queued(const struct offloaded_conn *conn);
 void offloaded_pause(struct offloaded_conn *conn, bool paused);
+/* Calls `function` on the connection's thread, after the earlier sends, unless it has failed. */
+void offloaded_call(struct offloaded_conn *conn, void (*function)(struct net_conn *net));
 void offloaded_close(struct offloaded_conn *conn, bool flush_first);
 
 /* Starts a thread that receives no signals. Returns 0 or an errno value. */

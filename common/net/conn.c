@@ -175,9 +175,53 @@ void net_write_and_close(struct net_conn *c)
     }
 }
 
+void net_conn_half_close(struct net_conn *c)
+{
+    ASSERT(c->state == NET_OPEN && !c->closed_by_owner);
+    c->awaits_half_close = true;
+    net_schedule(c);
+}
+
+/* TLS sends no close_notify alert here. A peer that never reads would close its socket with unread
+ * input, and its kernel would then discard the output that it has not sent yet.
+ *
+ * shutdown() fails only if the peer has reset the connection, which the next read reports. */
+static void half_close_if_sent(struct net_conn *c)
+{
+    if (c->awaits_half_close && c->state == NET_OPEN && c->out_count == 0) {
+        c->awaits_half_close = false;
+        shutdown(c->socket->fd, SHUT_WR);
+    }
+}
+
+void net_conn_reset_on_close(struct net_conn *c)
+{
+    ASSERT(c->state == NET_OPEN);
+    struct linger none = {.l_onoff = 1, .l_linger = 0};
+    setsockopt(c->socket->fd, SOL_SOCKET, SO_LINGER, &none, sizeof none);
+}
+
 static bool is_reading(const struct net_conn *c)
 {
     return c->state == NET_OPEN && !c->paused && !c->closed_by_owner && !c->input_ended;
+}
+
+void net_conn_reset_when_idle(struct net_conn *c)
+{
+    ASSERT(c->state == NET_OPEN && !c->closed_by_owner);
+    c->awaits_reset = true;
+    net_schedule(c);
+}
+
+/* The socket is examined last, so that little time remains for further input to arrive. */
+static void reset_if_idle(struct net_conn *c)
+{
+    uint8_t next = 0;
+    if (c->awaits_reset && is_reading(c) && c->framer.frame == NULL && !net_has_buffered_input(c) &&
+        recv(c->socket->fd, &next, sizeof next, MSG_PEEK) < 0) {
+        net_conn_reset_on_close(c);
+        net_conn_fail(c, ERR_CLOSED, "the connection was reset by this side");
+    }
 }
 
 static void deliver(struct net_conn *c, struct buf *frame, int *frames)
@@ -337,6 +381,7 @@ static void read_input(struct net_conn *c)
         net_schedule(c);
     }
     net_conn_watch(c);
+    reset_if_idle(c);
 }
 
 /* Handles a socket error, after which libuv stops polling. Data that arrived before the error is
@@ -493,6 +538,7 @@ void net_conn_run(struct net_conn *c)
     if (c->out_count > 0 && !c->blocked && c->wait == NULL) {
         net_output_flush(c);
     }
+    half_close_if_sent(c);
     if (c->state == NET_OPEN && c->closed_by_owner && c->out_count == 0) {
         linger(c);
         return;
@@ -506,7 +552,7 @@ void net_conn_run(struct net_conn *c)
         return;
     }
     if (c->state == NET_OPEN && is_reading(c) &&
-        (net_has_buffered_input(c) || c->socket->events == 0)) {
+        (net_has_buffered_input(c) || c->socket->events == 0 || c->awaits_reset)) {
         read_input(c);
     } else if (c->state == NET_OPEN) {
         net_conn_watch(c);

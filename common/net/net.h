@@ -151,6 +151,14 @@ size_t net_conn_queued(const struct net_conn *conn);
 void net_conn_pause(struct net_conn *conn, bool paused);
 /* Changes the size limit for frames whose length prefix has not been parsed yet. */
 void net_conn_set_max_frame(struct net_conn *conn, uint32_t max_frame_bytes);
+/* Ends the output of an established connection once the queued part has been sent (shutdown with
+ * SHUT_WR). Input continues. Nothing may be sent afterwards. */
+void net_conn_half_close(struct net_conn *conn);
+/* Makes the closing of an established connection send a TCP reset. */
+void net_conn_reset_on_close(struct net_conn *conn);
+/* Resets a half-closed connection as soon as all the input that has arrived has been delivered, and
+ * then calls `closed`. */
+void net_conn_reset_when_idle(struct net_conn *conn);
 /* Closes the connection. No further events are delivered and `conn` must not be used again. With
  * `flush_first`, queued output is sent before a graceful shutdown, provided that the peer accepts
  * some data every five seconds. */

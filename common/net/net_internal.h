@@ -115,6 +115,8 @@ struct net_conn {
     bool closed_by_owner; /* net_close was called; output is flushed without callbacks */
     bool paused;
     bool input_ended; /* EOF or a read error was seen */
+    bool awaits_half_close; /* net_conn_half_close was called, and output is still queued */
+    bool awaits_reset;      /* net_conn_reset_when_idle was called */
     bool was_high;
     bool blocked;           /* output is waiting for the socket to become writable */
     bool prefetch_finished; /* nothing has been sent since net_prefetch_done */

@@ -598,6 +598,52 @@ static void a_flush_sends_what_is_queued_then_closes(struct env_fixture *w)
     pair_free(pair);
 }
 
+static void a_half_closed_connection_sends_its_queue_and_still_reads(struct env_fixture *w)
+{
+    struct pair *pair = pair_new(w, MAX_FRAME);
+    enum { SIZE = 3 << 20 };
+    AUTO_FREE uint8_t *data = mem_zalloc(SIZE);
+    pair->server.frames_wanted = 1;
+    SUITE_CALL(env_conn_pause(w->env, pair->client.conn, true);
+               send_frame(w, pair->server.conn, data, SIZE);
+               env_half_close(w->env, pair->server.conn));
+    suite_run_for(w, 10);
+    SUITE_CALL(send_frame(w, pair->client.conn, "late", 4));
+    suite_wait(w, &pair->server.have_wanted);
+    SUITE_CALL(env_conn_pause(w->env, pair->client.conn, false));
+    suite_wait(w, &pair->client.closed);
+    assert_int_equal(pair->client.frame_count, 1);
+    suite_wait(w, &pair->server.closed);
+    pair_free(pair);
+}
+
+static void an_idle_reset_first_delivers_the_input(struct env_fixture *w)
+{
+    struct pair *pair = pair_new(w, MAX_FRAME);
+    SUITE_CALL(env_conn_pause(w->env, pair->client.conn, true);
+               env_half_close(w->env, pair->server.conn);
+               send_bytes(w, pair->client.conn, "\0\0\0\2a", 5));
+    suite_wait(w, &pair->server.has_progress);
+    SUITE_CALL(env_reset_when_idle(w->env, pair->server.conn));
+    suite_run_for(w, 10);
+    assert_false(pair->server.closed);
+    SUITE_CALL(send_bytes(w, pair->client.conn, "b", 1));
+    suite_wait(w, &pair->server.closed);
+    assert_int_equal(pair->server.frame_count, 1);
+    pair_free(pair);
+}
+
+static void a_reset_is_no_ordinary_close(struct env_fixture *w)
+{
+    struct pair *pair = pair_new(w, MAX_FRAME);
+    SUITE_CALL(env_reset(w->env, pair->server.conn));
+    pair->server.after_close = true;
+    pair->server.connected = false;
+    suite_wait(w, &pair->client.closed);
+    assert_non_null(strstr(pair->client.why, "reset"));
+    pair_free(pair);
+}
+
 static void close_in_frame_callback_stops_delivery(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
@@ -692,6 +738,9 @@ const struct suite_test suite_net_tests[] = {
     TEST(a_higher_limit_survives_the_move_to_a_thread),
     TEST(close_notifies_only_the_peer),
     TEST(a_flush_sends_what_is_queued_then_closes),
+    TEST(a_half_closed_connection_sends_its_queue_and_still_reads),
+    TEST(an_idle_reset_first_delivers_the_input),
+    TEST(a_reset_is_no_ordinary_close),
     TEST(close_in_frame_callback_stops_delivery),
     TEST(a_frame_too_large_closes),
     TEST(a_negative_length_closes),

@@ -321,6 +321,9 @@ void sim_send(struct env *env, env_conn conn, const struct env_send_part *pieces
 size_t sim_conn_queued(const struct env *env, env_conn conn);
 void sim_conn_pause(struct env *env, env_conn conn, bool paused);
 void sim_conn_set_max_frame(struct env *env, env_conn conn, uint32_t max_frame_bytes);
+void sim_conn_half_close(struct env *env, env_conn conn);
+void sim_conn_reset(struct env *env, env_conn conn);
+void sim_conn_reset_when_idle(struct env *env, env_conn conn);
 void sim_close(struct env *env, env_conn conn, bool flush_first);
 void sim_net_init(struct sim_node *node);
 void sim_net_crash(struct sim_node *node, bool silent);

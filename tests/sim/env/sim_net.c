@@ -313,6 +313,35 @@ void sim_close(struct env *env, env_conn conn, bool flush_first)
     sim_link_free_if_unused(link);
 }
 
+void sim_conn_half_close(struct env *env, env_conn conn)
+{
+    struct sim_end *end = end_of(env, conn);
+    if (end != NULL) {
+        sim_record(end->link->sim, end->node, "half-close", NULL, (int64_t)end->link->number, 0);
+        end->awaits_half_close = true;
+        sim_end_kick(end);
+    }
+}
+
+void sim_conn_reset(struct env *env, env_conn conn)
+{
+    struct sim_end *end = end_of(env, conn);
+    if (end != NULL) {
+        sim_record(end->link->sim, end->node, "reset", NULL, (int64_t)end->link->number, 0);
+        sim_end_abandon(end, false);
+        sim_end_queue(end, PACKET_RESET, NULL, 0);
+    }
+}
+
+void sim_conn_reset_when_idle(struct env *env, env_conn conn)
+{
+    struct sim_end *end = end_of(env, conn);
+    if (end != NULL) {
+        end->awaits_reset = true;
+        sim_end_deliver(end);
+    }
+}
+
 void sim_net_crash(struct sim_node *node, bool silent)
 {
     struct sim *sim = node->sim;

@@ -225,7 +225,7 @@ void sim_end_queue(struct sim_end *end, enum sim_packet_kind kind, const void *d
 void sim_end_kick(struct sim_end *end)
 {
     if (end->connected && !end->dead && !heap_node_linked(&end->send.heap) &&
-        (!list_empty(&end->out) || end->flushing)) {
+        (!list_empty(&end->out) || end->flushing || end->awaits_half_close)) {
         struct sim *sim = end->link->sim;
         sim_schedule(sim, &end->send, sim->now_us + sim_between(sim, 0, 20));
     }
@@ -274,6 +274,10 @@ static bool take_output(struct sim_end *end, uint8_t *to, size_t wanted, size_t 
 
 static void output_done(struct sim_end *end)
 {
+    if (end->awaits_half_close) {
+        end->awaits_half_close = false;
+        sim_end_queue(end, PACKET_HALF_CLOSE, NULL, 0);
+    }
     if (end->flushing) {
         end->flushing = false;
         sim_end_queue(end, PACKET_FIN, NULL, 0);
@@ -331,6 +335,7 @@ static void packet_in(struct sim_end *from, const struct sim_packet *packet)
         end->ended_why =
             packet->kind == PACKET_FIN ? "peer closed the connection" : "connection reset by peer";
     }
+    end->input_ended |= packet->kind == PACKET_HALF_CLOSE;
     if (!end->owned) {
         if (packet->kind == PACKET_DATA && !end->flushing) {
             /* Allow the closed endpoint to send again, so that it can reply with a TCP reset. */
@@ -400,9 +405,20 @@ static void arrive_fire(struct sim_event *event)
 void sim_end_deliver(struct sim_end *end)
 {
     if (end->owned && !end->paused && !heap_node_linked(&end->deliver.heap) &&
-        (end->ended || end->in_used < end->in.size)) {
+        (end->ended || end->input_ended || end->awaits_reset || end->in_used < end->in.size)) {
         sim_schedule(end->link->sim, &end->deliver, end->link->sim->now_us);
     }
+}
+
+/* Closes the endpoint of a half-closed connection. Its output still arrives, like that in a
+ * socket's buffer. */
+static void close_after_end_of_input(struct sim_end *end)
+{
+    static const char why[] = "peer closed the connection";
+    env_conn conn = sim_handle(end);
+    sim_record(end->link->sim, end->node, "closed", why, (int64_t)end->link->number, ERR_CLOSED);
+    sim_close(&end->node->env, conn, true);
+    end->events->closed(end->ctx, conn, ERR_CLOSED, why);
 }
 
 /* Passes the next complete frame, or the end of the stream, to the receiving application. Each
@@ -445,6 +461,11 @@ static void deliver_fire(struct sim_event *event)
         end->events->frame(end->ctx, sim_handle(end), frame);
     } else if (end->ended && !end->paused) {
         sim_end_close(end, ERR_CLOSED, end->ended_why);
+    } else if (end->input_ended && !end->paused) {
+        close_after_end_of_input(end);
+    } else if (end->awaits_reset && !end->paused && end->framer.frame == NULL) {
+        sim_end_queue(end, PACKET_RESET, NULL, 0);
+        sim_end_close(end, ERR_CLOSED, "the connection was reset by this side");
     }
 }
 

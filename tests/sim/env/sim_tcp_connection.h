@@ -10,7 +10,7 @@ struct sim_chunk {
     uint32_t sent;
 };
 
-enum sim_packet_kind { PACKET_OPEN, PACKET_DATA, PACKET_FIN, PACKET_RESET };
+enum sim_packet_kind { PACKET_OPEN, PACKET_DATA, PACKET_FIN, PACKET_RESET, PACKET_HALF_CLOSE };
 
 struct sim_packet {
     struct list all;
@@ -35,6 +35,10 @@ struct sim_end {
     /* A FIN or reset arrived. It is reported after the remaining input has been read. */
     bool ended;
     const char *ended_why;
+    bool awaits_half_close; /* PACKET_HALF_CLOSE is sent after the queued output. */
+    /* That packet arrived. It is reported like `ended`, but the peer still reads. */
+    bool input_ended;
+    bool awaits_reset; /* See env_reset_when_idle. */
     uint32_t slot;
     const struct env_conn_events *events;
     void *ctx;
