@@ -60,6 +60,7 @@ struct api_context {
     struct share_coordinator *share_coordinator;
     struct shares *shares;
     struct topic_creator *topic_creator;
+    struct produce_forwarding *produce_forwarding;
     struct log_dir **dirs;
     int dir_count;
     /* Sends a request to the active controller. `call` must stay valid until its `done` callback
@@ -184,6 +185,9 @@ struct request {
     int64_t session_end_ms; /* When the SASL session expires, or INT64_MAX. */
     int64_t throttled_until_ms; /* 0 unless the client has exceeded a quota. */
     int64_t throttled_total_ms;
+    /* 0 unless a batch of this Produce request was forwarded to another leader. Then the time at
+     * which such forwarding ends, by which the client must have learned of that leader. */
+    int64_t forwarding_ends_ms;
     unsigned throttled_kinds;    /* A bit for each enum quota_kind that has delayed the client. */
     uint64_t quota_ticket;       /* The order among requests that have waited for a quota, or 0. */
     const char *quota_client_id; /* The client id as a C string, once a quota has needed it. */

@@ -10,6 +10,8 @@
  * producer's records in order. Transactional batches first wait for partition verification. In the
  * same way, a batch waits while its leader is paused for a handover.
  *
+ * After a change of leader, batches with acks=0 go to the new one (produce_forwarding.h).
+ *
  * A mirror's appends (common/wire/mirror.h) take the same path with another validation.
  *
  * Failure modes: an error affects only its partition. At the timeout, appends that are not yet
@@ -18,6 +20,7 @@
  * Kafka, so that the producer refreshes its metadata. */
 #include "broker/api/batch_validation_job.h"
 #include "broker/api/handlers.h"
+#include "broker/api/produce_forwarding.h"
 #include "broker/api/request_audit.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
@@ -60,6 +63,7 @@ struct produce_part {
     uint64_t topic_key; /* The hash that identifies the topic in producer_sequence_guard.c. */
     bool waiting;
     bool is_idempotent;
+    struct replica_watch forwarded; /* `fire` is NULL unless the batch is being forwarded. */
     int32_t record_count; /* From the batch header, which has left the cache at the completion. */
     struct txn_verified_partition *verified; /* NULL unless the batch is transactional. */
 };
@@ -67,6 +71,7 @@ struct produce_part {
 struct produce {
     struct request *request;
     struct produce_response *response;
+    int16_t acks; /* The request's, or 0 for the batches that a former leader has forwarded. */
     struct produce_part *parts;
     int32_t part_count;
     int32_t next_part; /* The index in `parts` of the next partition to validate and append. */
@@ -85,6 +90,11 @@ struct produce {
 static bool is_from_mirror(const struct produce_request_partition *in)
 {
     return in->mirror != NULL;
+}
+
+static bool is_from_former_leader(const struct request *request)
+{
+    return ((const struct produce_request *)request->body)->is_forwarded;
 }
 
 /* Adds the current leader and its address to the response for partitions with a leadership error
@@ -142,6 +152,7 @@ static void finish(struct produce *produce)
         request_close_connection(request, why);
         return;
     }
+    produce_forwarding_on_write(request->api->produce_forwarding);
     request_finish(request);
 }
 
@@ -173,8 +184,10 @@ static void fill_result(struct produce_part *part)
     out->base_offset = part->append.error == KAFKA_NONE ? part->append.base_offset : -1;
     out->log_append_time_ms = part->append.log_append_time_ms;
     out->log_start_offset = part->append.log_start_offset;
-    request_metrics_produced(part->produce->request, &part->topic_id, out->error_code);
-    count_for_client(part);
+    if (!is_from_former_leader(part->produce->request)) { /* That broker has counted the batch. */
+        request_metrics_produced(part->produce->request, &part->topic_id, out->error_code);
+        count_for_client(part);
+    }
 }
 
 /* KIP-467: tells the producer which records caused the rejection. */
@@ -201,10 +214,9 @@ static void on_appended(struct replica_append *append)
     cpu_cache_load(produce, sizeof *produce);
     cpu_cache_load(part->in, sizeof *part->in);
     cpu_cache_load(produce->request, sizeof *produce->request);
-    const struct produce_request *body = produce->request->body;
     ASSERT(part->waiting);
     part->waiting = false;
-    if (body->acks == 0) {
+    if (produce->acks == 0) {
         /* Kafka would have finished the request by now. Closing the connection would discard the
          * producer's unread batches, so the error is left for its next batch to encounter. */
         append->error = KAFKA_NONE;
@@ -223,7 +235,11 @@ static void cancel_appends(struct produce *produce, enum kafka_error error)
 {
     FOR_EACH_MUTABLE(part, produce->parts, produce->part_count) {
         if (part->waiting) {
-            replica_append_cancel(&part->append);
+            if (part->forwarded.fire != NULL) {
+                replica_watch_cancel(&part->forwarded);
+            } else {
+                replica_append_cancel(&part->append);
+            }
             part->waiting = false;
             part->append.error = error;
             part->append.log_append_time_ms = -1;
@@ -415,9 +431,8 @@ static void append_validated(struct produce_part *part, struct replica *replica,
                              const struct validation_result *result)
 {
     struct produce *produce = part->produce;
-    const struct produce_request *body = produce->request->body;
     struct buf *rewritten = result->rewritten;
-    bool is_local = body->acks == 0 || (body->acks == 1 && replica_responds_early(replica));
+    bool is_local = produce->acks == 0 || (produce->acks == 1 && replica_responds_early(replica));
     int16_t acks = is_local ? 1 : -1;
     if (result->error != KAFKA_NONE) {
         part->append.error = result->error;
@@ -447,6 +462,40 @@ static bool reports_log_start(enum kafka_error error)
     return error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_MESSAGE_TOO_LARGE &&
            error != KAFKA_RECORD_LIST_TOO_LARGE && error != KAFKA_CORRUPT_MESSAGE &&
            error != KAFKA_KAFKA_STORAGE_ERROR;
+}
+
+/* Returns true for a client's own batch with acks=0. */
+static bool is_forwardable(const struct produce *produce)
+{
+    return produce->acks == 0 && !is_from_former_leader(produce->request);
+}
+
+static void on_forwarded(struct replica_watch *watch)
+{
+    on_appended(&CONTAINER_OF(watch, struct produce_part, forwarded)->append);
+}
+
+/* Takes back the refusal of a batch if it can be forwarded. The batch must have no producer id,
+ * because the leader would charge that producer's state to this broker. */
+static void forward_if_moved(struct produce_part *part)
+{
+    struct request *request = part->produce->request;
+    if (part->append.error != KAFKA_NOT_LEADER_OR_FOLLOWER || !is_forwardable(part->produce)) {
+        return;
+    }
+    struct forwardable_batch batch = {
+        .topic_id = part->topic_id,
+        .partition = part->in->index,
+        .bytes = {request->frame, part->in->records.data, (size_t)part->in->records.size}};
+    int64_t ends_ms =
+        produce_forwarding_add(request->api->produce_forwarding, &batch, &part->forwarded);
+    if (ends_ms != 0) {
+        part->forwarded.fire = on_forwarded;
+        part->append.error = KAFKA_NONE;
+        part->waiting = true;
+        request->forwarding_ends_ms =
+            request->forwarding_ends_ms != 0 ? MIN(request->forwarding_ends_ms, ends_ms) : ends_ms;
+    }
 }
 
 /* Appends or rejects the batch for the next partition of the Produce request. `result` is the
@@ -481,6 +530,8 @@ static void complete_next_part(struct produce *produce, const struct validation_
         if (reports_log_start(append->error)) {
             append->log_start_offset = log_start(replica_log(replica));
         }
+    } else if (!part->is_idempotent) {
+        forward_if_moved(part);
     }
     if (part->is_idempotent && blocked == KAFKA_NONE) {
         record_result(part, &batch);
@@ -628,6 +679,11 @@ static void process_parts(struct produce *produce, size_t budget)
             replica_defer_write(replica, &produce->pause_end, false);
             request->api->mute_connection(request->api->ctx, request, true);
             return;
+        } else if (is_forwardable(produce) &&
+                   produce_forwarding_defer(request->api->produce_forwarding, &part->topic_id,
+                                            part->in->index, &produce->pause_end)) {
+            request->api->mute_connection(request->api->ctx, request, true);
+            return;
         } else if (validate_part(part, log_configuration(replica_log(replica)), budget, &result)) {
             budget -= result.cost;
             complete_next_part(produce, &result);
@@ -642,7 +698,7 @@ static void process_parts(struct produce *produce, size_t budget)
     }
     if (produce->waiting == 0) {
         finish(produce);
-    } else if (body->acks != 0) {
+    } else if (produce->acks != 0) {
         produce->appended_ms = env_now_ms(env);
         env_timer_after(env, &produce->timeout, body->timeout_ms > 0 ? body->timeout_ms : 0);
     }
@@ -693,6 +749,10 @@ static enum kafka_error authorize_topic(const struct request *request,
         api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME) != KAFKA_NONE) {
         return KAFKA_TOPIC_AUTHORIZATION_FAILED;
     }
+    /* The former leader has authorized the client. */
+    if (body->is_forwarded && operation == ACL_WRITE) {
+        return api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    }
     return api_authorize(request, operation, ACL_TOPIC, by_id ? wire_str(topic->name) : name);
 }
 
@@ -721,7 +781,7 @@ static void create_parts(struct produce *produce)
         enum kafka_error denied =
             authorize_topic(request, topic, in->name, by_id, has_mirrored ? ACL_ALTER : ACL_WRITE);
         is_authorized &= denied == KAFKA_NONE;
-        if (denied == KAFKA_NONE && topic != NULL) {
+        if (denied == KAFKA_NONE && topic != NULL && !body->is_forwarded) {
             request_audit_write(request, &topic->id, topic->name);
         }
         uint64_t topic_key = sequence_guard_hash_topic(in->name, &in->topic_id);
@@ -835,7 +895,9 @@ static void verify_and_process(struct produce *produce)
 void api_produce(struct request *request)
 {
     struct produce *produce = arena_alloc(&request->arena, sizeof *produce);
+    const struct produce_request *body = request->body;
     produce->request = request;
+    produce->acks = body->is_forwarded && body->acks == 1 ? 0 : body->acks;
     produce->response = api_response(request);
     produce->timeout.fire = on_timeout;
     produce->pause_end.fire = on_pause_end;

@@ -5,6 +5,7 @@
 #include "broker/metrics/quota_usage.h"
 #include "broker/security/client_quotas.h"
 #include "common/wire/decoded_frame.h"
+#include "common/wire/messages/produce.h"
 #include "common/wire/reflection.h"
 #include "common/wire/request_response.h"
 
@@ -23,10 +24,11 @@ enum { BATCH_AGE_MAX_MS = 300000 };
 static bool is_cluster_traffic(const struct request *request)
 {
     int16_t key = request->header.api_key;
-    bool is_internal = request->context.listener == API_CONTROLLER ||
-                       key == WIRE_WRITE_TXN_MARKERS ||
-                       (key == WIRE_ADD_PARTITIONS_TO_TXN && request->header.api_version >= 4) ||
-                       (key == WIRE_FETCH && fetch_replica_id(request) >= 0);
+    bool is_internal =
+        request->context.listener == API_CONTROLLER || key == WIRE_WRITE_TXN_MARKERS ||
+        (key == WIRE_ADD_PARTITIONS_TO_TXN && request->header.api_version >= 4) ||
+        (key == WIRE_FETCH && fetch_replica_id(request) >= 0) ||
+        (key == WIRE_PRODUCE && ((const struct produce_request *)request->body)->is_forwarded);
     return request->envelope != NULL || request->is_own ||
            (is_internal &&
             api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));

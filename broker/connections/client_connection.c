@@ -232,6 +232,7 @@ static void flush_responses(struct conn *conn)
             request->piece_count = 0;
             conn_mark_used(conn);
         }
+        acks_zero_redirect_on_finished(conn, request);
         bool close_after_response = request->close_after_response;
         bool ends_connection = request->ends_connection;
         request_free(request);
@@ -255,6 +256,7 @@ static void flush_responses(struct conn *conn)
             return;
         }
     }
+    acks_zero_redirect_advance(conn);
     request_memory_release_finished(conn);
     conn_update_pause(conn);
 }
@@ -512,6 +514,11 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
     if (request->body == NULL && !prepare_request(conn, request)) {
         return;
     }
+    if (acks_zero_redirect_skips(conn, request)) {
+        request->completed = true;
+        flush_responses(conn);
+        return;
+    }
     if (!client_backlog_admit(conn, request) || !throttling_admit(request)) {
         conn->deferred = request;
         return;
@@ -723,6 +730,7 @@ static void conn_free(struct conn *conn)
     fetch_sessionless_free(conn->kept_fetch);
     request_memory_detach(conn);
     client_backlog_detach(conn);
+    acks_zero_redirect_detach(conn);
     connection_metrics_detach(conn);
     memory_charge_release(&conn->charge);
     memory_count_slots(conn->slot_owner, LIMIT_CONNECTION_SLOTS, -1);

@@ -1,6 +1,7 @@
 /* An accepted connection. This header is private to broker/connections. */
 #pragma once
 
+#include "broker/connections/acks_zero_redirect.h"
 #include "broker/connections/connection_metrics.h"
 #include "broker/connections/request_memory.h"
 #include "broker/connections/socket_server.h"
@@ -28,6 +29,7 @@ struct conn {
     struct conn_metrics metrics;
     struct conn_memory memory;
     struct conn_backlog backlog;
+    struct acks_zero_redirect redirect;
     int request_count;
     size_t request_bytes;     /* Total frame size of the pending requests. */
     size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */

@@ -192,8 +192,13 @@ void socket_server_close(struct socket_server *server)
     env_timer_cancel(server->env, &server->idle_conns);
     LIST_FOREACH_ENTRY(conn, &server->conns, struct conn, node) {
         env_conn id = conn->id;
+        bool needs_reset = acks_zero_redirect_needs_reset(conn);
         conn_discard(conn);
-        env_close(server->env, id, true);
+        if (needs_reset) {
+            env_reset(server->env, id);
+        } else {
+            env_close(server->env, id, true);
+        }
     }
 }
 

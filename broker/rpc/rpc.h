@@ -32,6 +32,7 @@ enum rpc_channel {
     RPC_CHANNEL_TIER_READS,   /* Fetch and ListOffsets for __remote_log_metadata. */
     RPC_CHANNEL_TIER_WRITES,  /* Produce to __remote_log_metadata. */
     RPC_CHANNEL_LEADERSHIP,   /* OffsetForLeaderEpoch, from a leader to its followers. */
+    RPC_CHANNEL_FORWARDING,   /* Produce with acks=0, from a former leader. */
 };
 enum { RPC_CONTROLLER = -1 };
 

@@ -1,4 +1,5 @@
 /* Creates, stops and frees a node. */
+#include "broker/api/produce_forwarding.h"
 #include "broker/env/audit.h"
 #include "broker/server/broker.h"
 
@@ -149,6 +150,7 @@ void broker_free(struct broker *broker)
         set_aside_review_attach(NULL, broker->dirs, broker->all_dir_count);
         replicas_free(broker->replicas);
     }
+    produce_forwarding_free(broker->api.produce_forwarding);
     shares_free(broker->api.shares);
     tier_free(broker->tier);
     rpc_batcher_free(broker->batcher);

@@ -15,9 +15,11 @@
  *   see on_registration_lost().
  *
  * Controlled shutdown (KIP-841): the broker keeps serving until the controller has moved its
- * leaderships and the other brokers have seen the change. If several nodes stop together, the
- * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
- * response, or after SHUTDOWN_MAX_MS and a further second for every 5,000 partitions. */
+ * leaderships and the other brokers have seen the change, and then while it forwards writes with
+ * acks=0. If several nodes stop together, the active controller stops last. The broker stops anyway
+ * after SHUTDOWN_SILENCE_MS without a response, or after SHUTDOWN_MAX_MS and a further second for
+ * every 5,000 partitions. */
+#include "broker/api/produce_forwarding.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/hung_disks.h"
@@ -299,15 +301,20 @@ static bool reports_final_uploads(const struct broker *broker)
     return broker->has_all_replicas && final_upload_report_is_due(broker->image);
 }
 
+/* A request that a handover holds may also have records that were appended. */
+static bool has_unfinished_writes(const struct broker *broker)
+{
+    return replicas_are_handing_over(broker->replicas) ||
+           produce_forwarding_delays_shutdown(broker->api.produce_forwarding);
+}
+
 static void on_heartbeat(void *ctx, const void *body)
 {
     struct broker *broker = ctx;
     struct registration *self = &broker->registration;
     const struct broker_heartbeat_response *response = body;
     enum kafka_error error = response->error_code;
-    /* A request that a handover holds may also have records that were appended. */
-    bool should_shut_down =
-        response->should_shut_down && !replicas_are_handing_over(broker->replicas);
+    bool should_shut_down = response->should_shut_down && !has_unfinished_writes(broker);
     bool fenced = response->is_fenced;
     lease_on_heartbeat(broker->tier, self->request.call.request, response, self->heartbeat_ms);
     if (error == KAFKA_NONE) {

@@ -1,4 +1,5 @@
 /* The last step of startup, which the quorum or the registration triggers. */
+#include "broker/api/produce_forwarding.h"
 #include "broker/server/server_internal.h"
 
 static void log_ready(const struct broker *broker)
@@ -28,6 +29,7 @@ void server_begin_serving(struct broker *broker)
     for (int i = 0; i < broker->all_dir_count; i++) {
         module_config_apply_log_dir(broker, broker->dirs[i]); /* This starts the scrubber. */
     }
+    produce_forwarding_on_serving(broker->api.produce_forwarding);
     socket_server_serve(&broker->sockets);
     if (broker->callbacks.ready != NULL) {
         broker->callbacks.ready(broker->callbacks.ctx, broker);

@@ -3,6 +3,7 @@
 #include "broker/api/fetch/fetch_session.h"
 #include "broker/api/local_request.h"
 #include "broker/api/metadata_cache.h"
+#include "broker/api/produce_forwarding.h"
 #include "broker/api/throttling.h"
 #include "broker/config/memory_plan.h"
 #include "broker/connections/listener_tls.h"
@@ -471,9 +472,12 @@ static void on_became_leader(void *ctx, struct replica *replica)
 
 static void on_lost_leadership(void *ctx, const char *topic, int32_t partition)
 {
-    struct coordinator *coordinator = coordinator_of(ctx, topic);
+    struct broker *broker = ctx;
+    struct coordinator *coordinator = coordinator_of(broker, topic);
     if (coordinator != NULL) {
         coordinator_resign(coordinator, partition);
+    } else {
+        produce_forwarding_on_lost_leadership(broker->api.produce_forwarding, topic, partition);
     }
 }
 
@@ -650,6 +654,7 @@ static void create_clients(struct broker *broker)
     broker->batcher = rpc_batcher_new(broker->env, broker->node_id, broker->image, broker->rpc,
                                       broker->topic_creator);
     broker->api.topic_creator = broker->topic_creator;
+    broker->api.produce_forwarding = produce_forwarding_new(&broker->api, broker->rpc);
 }
 
 static void create_share_coordinator(struct broker *broker)

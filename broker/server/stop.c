@@ -1,5 +1,6 @@
 /* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
  * started are skipped, so a failed startup uses the same path. */
+#include "broker/api/produce_forwarding.h"
 #include "broker/connections/host_limits.h"
 #include "broker/env/client_job.h"
 #include "broker/history/node_history.h"
@@ -150,6 +151,7 @@ void stop_cancel_tasks(struct broker *broker)
     controller_request_cancel(&broker->assignments.request, broker->env);
     controller_request_cancel(&broker->controller_registration.request, broker->env);
     controller_request_cancel(&broker->producer_ids.request, broker->env);
+    produce_forwarding_stop(broker->api.produce_forwarding);
     shares_stop(broker->api.shares);
     (void)tier_stop(broker->tier, NULL, NULL);
     topic_creator_stop(broker->topic_creator);

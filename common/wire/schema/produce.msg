@@ -10,6 +10,7 @@ request produce_request versions 3-13 flexible 9- key 0
       records records 0- null 0-
       mirror mirror 13- null 13- tag 10920 13- default null  # See common/wire/mirror.h.
         source_start_offset int64 13-  # The log start offset of the source's partition.
+  is_forwarded bool 9- tag 10960 9- ignorable  # See broker/api/produce_forwarding.h.
 response produce_response versions 3-13 flexible 9- key 0
   responses []response 0-
     name string 0-12 ignorable
