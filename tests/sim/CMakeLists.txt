@@ -25,6 +25,7 @@ program(sim
     faults/store_scenario.c faults/revert.c faults/copy.c checkers/lease.c faults/full_disks.c workloads/stored_topics.c checkers/kept_backups.c
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
     checkers/handover.c faults/handover.c faults/scripts.c workloads/leader_moves.c
+    checkers/acks_zero.c workloads/acks_zero_producer.c
     checkers/evacuations.c workloads/evacuation_operator.c
     checkers/mirror_topics.c workloads/mirror.c workloads/mirror_application.c workloads/mirror_consumer.c
     workloads/mirror_operator.c workloads/mirror_source.c
@@ -37,6 +38,7 @@ target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=isr_propose_removal,--wrap=isr_propose_unchanged,--wrap=partition_change_add,--wrap=replica_append
   -Wl,--wrap=replica_fail_appends,--wrap=replica_defer_write,--wrap=replica_reject_acks_all,--wrap=replica_reject_unwritten
   -Wl,--wrap=replica_watch_cancel,--wrap=replicas_apply_partition,--wrap=failover_start
+  -Wl,--wrap=log_append_for_client,--wrap=request_close_connection,--wrap=rpc_send
   -Wl,--wrap=download_end,--wrap=reader_report_damage)
 
 unit_tests(sim_tests SOURCES checkers/remote_loss.c checkers/client_history.c checkers/exemptions.c result.c USES base)

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/acks_zero.h"
 #include "tests/sim/checkers/decisions.h"
 #include "tests/sim/checkers/disk_account.h"
 #include "tests/sim/checkers/elections.h"
@@ -651,6 +652,7 @@ static bool check_invariants(void *ctx)
     epoch_jumps_check(run);
     fencing_checker_step(run);
     handover_checker_step(run);
+    acks_zero_checker_step(run);
     election_checker_step(run);
     faults_disk_watch(run);
     return has_ended(run);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/server/server_internal.h"
+#include "tests/sim/workloads/acks_zero_producer.h"
 #include "tests/sim/workloads/leader_moves.h"
 
 /* A long fault may outlast either bound of the pause. */
@@ -220,6 +221,7 @@ void handover_faults_begin(struct simulation *run)
     run->handover_faults =
         MEM_NEW(struct handover_faults, .run = run, .mover = leader_moves_new(run));
     simulation_add_actor(run, run->handover_faults->mover);
+    simulation_add_actor(run, acks_zero_producer_new(run, LEADER_MOVES_TOPIC));
 }
 
 void handover_faults_on_phase(struct simulation *run, enum handover_phase phase,

@@ -39,6 +39,8 @@ enum handover_phase {
     X(RESUMED_PRODUCE, "held-requests-resumed")                                                    \
     X(RESUMED_COORDINATOR, "held-coordinator-batches-appended")                                    \
     X(RESUMED_MARKERS, "held-markers-appended")                                                    \
+    X(FORWARDED, "acks-0-batches-forwarded")                                                       \
+    X(FORWARDS_REFUSED, "forwarded-batches-refused")                                               \
     X(REELECTED_WAITING, "reelected-with-waiting-writes")                                          \
     X(REELECTED_PENDING, "reelected-with-held-writes")
 
@@ -51,8 +53,9 @@ enum handover_stat {
 
 /* Returns HANDOVER_PHASES for NULL. */
 enum handover_phase handover_phase_of(const struct handover *handover);
-/* Adds the operator of workloads/leader_moves.h, and sets run->handover_faults, which the caller
- * frees with mem_free(). Without this call, no fault is aimed at a handover. */
+/* Adds the operator of workloads/leader_moves.h and a producer with acks=0. Sets
+ * run->handover_faults, which the caller frees with mem_free(). Without this call, no fault is
+ * aimed at a handover. */
 void handover_faults_begin(struct simulation *run);
 /* Call when a handover enters a phase. This may schedule a fault for the same instant. `partition`
  * names the old leader, and is NULL if it was deleted. */

@@ -12,8 +12,6 @@
 #include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
-#define OWN_TOPIC "moving"
-
 enum { TIMEOUT_MS = 6000, THINK_MS = 600, OWN_PERCENT = 25, BULK_PERCENT = 20 };
 enum { BURST_WRITES = 24, BURST_GAP_MS = 12, IN_FLIGHT_MAX = 12 };
 
@@ -129,7 +127,7 @@ static void delete_topic(struct actor *actor)
     struct delete_topics_request *body = call->body;
     body->timeout_ms = TIMEOUT_MS;
     ITEMS_NEW_EXACT(&call->arena, body->topic_names, 1);
-    body->topic_names.items[0] = wire_str(OWN_TOPIC);
+    body->topic_names.items[0] = wire_str(LEADER_MOVES_TOPIC);
     send_to_any(call);
 }
 
@@ -161,7 +159,7 @@ bool leader_moves_request(struct actor *actor, enum move_request request,
         return false;
     }
     const char *topic = image_topic_by_id(image, topic_id)->name;
-    bool is_own = strcmp(topic, OWN_TOPIC) == 0;
+    bool is_own = strcmp(topic, LEADER_MOVES_TOPIC) == 0;
     if (request == MOVE_FORCE) {
         elect(actor, topic, index, true);
         return true;
@@ -181,7 +179,7 @@ static void create_topic(struct actor *actor)
     body->timeout_ms = TIMEOUT_MS;
     ITEMS_NEW_EXACT(&call->arena, body->topics, 1);
     wire_struct_defaults(&wire_struct_create_topics_request_topic, body->topics.items);
-    body->topics.items->name = wire_str(OWN_TOPIC);
+    body->topics.items->name = wire_str(LEADER_MOVES_TOPIC);
     body->topics.items->num_partitions = 1;
     body->topics.items->replication_factor = (int16_t)actor->simulation->replicas;
     send_call(call, cluster_any());
@@ -203,7 +201,7 @@ static void produce(struct actor *actor, int32_t leader)
     body->acks = random_chance(actor->simulation, 70) ? 1 : -1;
     body->timeout_ms = TIMEOUT_MS;
     ITEMS_NEW_EXACT(&call->arena, body->topic_data, 1);
-    body->topic_data.items->name = wire_str(OWN_TOPIC);
+    body->topic_data.items->name = wire_str(LEADER_MOVES_TOPIC);
     ITEMS_NEW_EXACT(&call->arena, body->topic_data.items->partition_data, 1);
     struct wire_records *records = &body->topic_data.items->partition_data.items->records;
     records->data = arena_dup(&call->arena, bytes.data, bytes.size);
@@ -251,7 +249,7 @@ static void act(struct leader_moves *self, const struct image_topic *own)
     } else if (own == NULL && self->in_flight == 0) {
         create_topic(actor);
     } else if (random_chance(run, OWN_PERCENT)) {
-        self->burst_left = move_leader(actor, OWN_TOPIC, 0) ? BURST_WRITES : 0;
+        self->burst_left = move_leader(actor, LEADER_MOVES_TOPIC, 0) ? BURST_WRITES : 0;
     } else if (random_chance(run, BULK_PERCENT)) {
         evacuate(actor);
     } else {
@@ -264,7 +262,7 @@ static void act(struct leader_moves *self, const struct image_topic *own)
 static void step(struct actor *actor)
 {
     struct leader_moves *self = of_actor(actor);
-    const struct image_topic *own = find_topic(actor, OWN_TOPIC);
+    const struct image_topic *own = find_topic(actor, LEADER_MOVES_TOPIC);
     self->burst_left -= self->burst_left > 0;
     if (!actor->simulation->recovering && self->in_flight < IN_FLIGHT_MAX) {
         act(self, own);
@@ -277,12 +275,12 @@ static void step(struct actor *actor)
 
 static bool finished(struct actor *actor)
 {
-    return of_actor(actor)->in_flight == 0 && find_topic(actor, OWN_TOPIC) == NULL;
+    return of_actor(actor)->in_flight == 0 && find_topic(actor, LEADER_MOVES_TOPIC) == NULL;
 }
 
 static void describe(struct actor *actor, char *out, size_t size)
 {
-    snprintf(out, size, "deleting topic " OWN_TOPIC ", with %d requests in flight",
+    snprintf(out, size, "deleting topic " LEADER_MOVES_TOPIC ", with %d requests in flight",
              of_actor(actor)->in_flight);
 }
 

@@ -3,6 +3,9 @@
 
 #include "tests/sim/simulation.h"
 
+/* The operator's own topic, with one partition. */
+#define LEADER_MOVES_TOPIC "moving"
+
 enum move_request {
     MOVE_PREFER, /* Puts a follower first, and then asks for its election. */
     MOVE_FORCE,  /* Elects the first replica without a handover. */
