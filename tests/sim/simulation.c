@@ -32,6 +32,7 @@
 #include "tests/sim/workloads/evacuation_operator.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/mirrors.h"
+#include "tests/sim/workloads/newborn.h"
 #include "tests/sim/workloads/operator_mistakes.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/transactions.h"
@@ -374,6 +375,12 @@ static void add_producer_expiry_actors(struct simulation *run)
     }
 }
 
+static void add_deleting_actors(struct simulation *run)
+{
+    simulation_add_actor(run, undelete_workload_new(run));
+    simulation_add_actor(run, newborn_workload_new(run));
+}
+
 static void make_actors(struct simulation *run)
 {
     if (run->quorum_only) {
@@ -404,7 +411,7 @@ static void make_actors(struct simulation *run)
         simulation_add_actor(run, offline_partitions_new(run));
     }
     if (run->undeletes) {
-        simulation_add_actor(run, undelete_workload_new(run));
+        add_deleting_actors(run);
     }
     /* These workloads change ISRs, which the checker of hung disks could not tell apart. */
     bool changes_isrs = run->broker_count > 1 && !run->hung_disk;
