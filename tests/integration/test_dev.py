@@ -107,9 +107,12 @@ def test_first_requests_succeed(data, nodes):
     assert len(addresses) == nodes
     use_without_retries(addresses)
     assert len(Conn(addresses[0]).leaders('plain', '__share_group_state')) == 2 + 4
-    # As on a new cluster of Kafka 4.4.0. confluent-kafka-python 2.15.0 tests this. Source 5 is DEFAULT_CONFIG.
+    # As on a new cluster of Kafka 4.4.0, unless the default minimum of two applies. confluent-kafka-python 2.15.0 tests this on one
+    # node. Source 5 is DEFAULT_CONFIG.
     configs = call(Conn(addresses[0]), 'DescribeConfigs', 4, Resources=[dict(ResourceType=2, ResourceName='plain', ConfigurationKeys=None)])
-    assert [config['Name'] for config in configs['Results'][0]['Configs'] if config['ConfigSource'] != 5] == ['min.insync.replicas']
+    described = {config['Name']: config for config in configs['Results'][0]['Configs']}
+    assert [name for name, config in described.items() if config['ConfigSource'] != 5] == (['min.insync.replicas'] if nodes < 3 else [])
+    assert described['min.insync.replicas']['Value'] == ('1' if nodes < 3 else '2')
     process.terminate()
     status, errors = finish(process, data)
     assert status == 0 and ' INFO ' not in errors

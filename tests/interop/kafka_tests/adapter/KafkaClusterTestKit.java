@@ -78,6 +78,10 @@ public class KafkaClusterTestKit implements AutoCloseable {
                 for (String name : List.of("replication.factor", "min.isr", "num.partitions"))
                     node.settings.putIfAbsent("share.coordinator.state.topic." + name, "1");
             node.settings.putAll(description.propertyOverrides());
+            // The tests count on Kafka's one replica and minimum ISR of one, and stop brokers accordingly.
+            if (node.isController())
+                for (String name : List.of("default.replication.factor", "min.insync.replicas"))
+                    node.settings.putIfAbsent(name, "1");
             node.settings.put("node.id", String.valueOf(node.id));
             node.settings.put("metrics.listener", "127.0.0.1:" + node.metricsPort());
             node.settings.put("log.dirs", String.join(",", description.logDataDirectories()));
