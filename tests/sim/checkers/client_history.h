@@ -88,7 +88,6 @@ void client_history_commit_ended(struct client_history *history, int part, uint6
 /* Call when all servers are down: in-flight commits can no longer take effect. */
 void client_history_end_pending_commits(struct client_history *history, int64_t now_us);
 /* Checks that an OffsetFetch sent at `sent_us` returned the latest committed offset (-1 for none).
- * `may_be_stale` means that the request lacked require_stable and that a former coordinator may
- * have responded, so older commits are accepted too. */
+ * That holds with and without require_stable, and whichever broker has responded. */
 void client_history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
-                                         int64_t sent_us, bool may_be_stale);
+                                         int64_t sent_us);

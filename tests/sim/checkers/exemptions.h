@@ -25,9 +25,6 @@
       "The retry of an unacknowledged batch is stored again if no replica can read the batch.")    \
     X(ORDER_OF_LOST_RECORD, SKIPPED,                                                               \
       "A record is ordered only against those of its producer that a replica can still read.")     \
-    LIMIT(STALE_GROUP_COORDINATOR, EXCUSED, "limits.md#limit-unstable-reads",                      \
-          "Without require_stable, a replaced coordinator returns superseded offsets until it "    \
-          "notices.")                                                                              \
     X(EXPIRED_OWNER, EXCUSED,                                                                      \
       "A consumer without a recent heartbeat may not know that it has lost its partitions.")       \
     X(LOCK_OF_UNKNOWN_LEADER, SKIPPED,                                                             \

@@ -4,7 +4,6 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/client_history_internal.h"
-#include "tests/sim/checkers/exemptions.h"
 
 enum { REQUEST_MAX_US = 120 * 1000000 };
 
@@ -70,22 +69,17 @@ void client_history_end_pending_commits(struct client_history *history, int64_t 
 }
 
 void client_history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
-                                         int64_t sent_us, bool may_be_stale)
+                                         int64_t sent_us)
 {
     const struct client_history_part *p = &history->parts[part];
     int64_t acked = -1;
-    bool is_superseded = false;
     for (size_t i = 0; i < p->commit_count; i++) {
         const struct client_history_commit *commit = &p->commits[i];
-        bool visible = may_be_stale || commit->superseded_us >= sent_us;
-        if (commit->offset == offset && commit->superseded_us >= sent_us) {
+        bool visible = commit->superseded_us >= sent_us;
+        if (commit->offset == offset && visible) {
             return;
         }
-        is_superseded |= commit->offset == offset;
         acked = visible && commit->acked ? commit->offset : acked;
-    }
-    if (is_superseded && exempt(EXEMPT_STALE_GROUP_COORDINATOR, may_be_stale)) {
-        return;
     }
     report_violation(history->status,
                      "OffsetFetch for %s returned %lld, which is stale or was never committed; "

@@ -51,7 +51,6 @@ struct member {
 /* The state of the simulation when an OffsetFetch was sent, used to validate its response. */
 struct fetch_state {
     int stage;
-    bool may_be_stale; /* The read is not stable, and brokers disagreed on the coordinator. */
 };
 
 /* The per-partition contents of an in-flight OffsetCommit. */
@@ -270,12 +269,11 @@ static void sync_group(struct member *m)
     send_call(m, call, REBALANCE_MS + TIMEOUT_MS);
 }
 
-static void apply_fetched_offset(struct member *m, int part, int64_t offset, int64_t sent_us,
-                                 bool may_be_stale)
+static void apply_fetched_offset(struct member *m, int part, int64_t offset, int64_t sent_us)
 {
     struct simulation *run = m->actor.simulation;
     if (!exempt(EXEMPT_LOST_GROUP_STATE, excused_losses_affect_group(run, group_id))) {
-        client_history_check_fetched_offset(run->history, part, offset, sent_us, may_be_stale);
+        client_history_check_fetched_offset(run->history, part, offset, sent_us);
     }
     m->committed[part] = offset;
     if (m->phase == MEMBER_FETCHING_OFFSETS) {
@@ -310,7 +308,7 @@ static void on_offsets(struct call *call, const struct client_result *result)
             if (own_parts(m) & (1U << part)) {
                 apply_fetched_offset(m, part,
                                      response->topics.items[i].partitions.items[j].committed_offset,
-                                     call->sent_us, fetch_state->may_be_stale);
+                                     call->sent_us);
             }
         }
     }
@@ -332,8 +330,7 @@ static void fetch_offsets(struct member *m)
     struct call *call = new_call(m, WIRE_OFFSET_FETCH, version, on_offsets);
     struct offset_fetch_request *body = call->body;
     body->require_stable = version == 7; /* As the Java consumer does. */
-    struct fetch_state fetch_state = {stage(run), !body->require_stable &&
-                                                      !checker_coordinators_agreed(run->checker)};
+    struct fetch_state fetch_state = {stage(run)};
     call->extra = arena_dup(&call->arena, &fetch_state, sizeof fetch_state);
     body->group_id = wire_str(group_id);
     body->topics.items = arena_array(&call->arena, TOPICS_MAX, sizeof *body->topics.items);

@@ -33,7 +33,6 @@ struct isolation_period {
 /* The state of the simulation when a read was sent. */
 struct read_state {
     int server_index;
-    bool coordinators_agreed;
     struct isolation_period isolation;
 };
 
@@ -68,14 +67,11 @@ static bool was_isolated_throughout(const struct simulation *run, const struct c
 static void check_offset(const struct offset_counter *counter, const struct call *call,
                          const struct offset_fetch_response_partition *partition)
 {
-    const struct offset_fetch_request *request = call->body;
-    const struct read_state *sent = call->extra;
     if (partition->error_code == KAFKA_NONE &&
         !exempt(EXEMPT_LOST_GROUP_STATE,
                 excused_losses_affect_group(counter->actor.simulation, group_id))) {
         client_history_check_fetched_offset(counter->history, 0, partition->committed_offset,
-                                            call->sent_us,
-                                            !request->require_stable && !sent->coordinators_agreed);
+                                            call->sent_us);
     }
 }
 
@@ -107,13 +103,12 @@ static void read_offset(struct offset_counter *counter, int server_index)
     const struct server *server = &run->servers[server_index];
     struct call *call = call_new(counter->actor.client, WIRE_OFFSET_FETCH, 7, on_offset, counter);
     struct offset_fetch_request *body = call->body;
-    struct read_state state = {server_index, checker_coordinators_agreed(run->checker),
-                               isolation_of(server)};
+    struct read_state state = {server_index, isolation_of(server)};
     call->extra = arena_dup(&call->arena, &state, sizeof state);
     body->group_id = wire_str(group_id);
     ITEMS_NEW(&call->arena, body->topics, 1)->name = wire_str(run->topics[0].name);
     *ITEMS_NEW(&call->arena, body->topics.items->partition_indexes, 1) = 0;
-    body->require_stable = random_chance(run, 75);
+    body->require_stable = random_chance(run, 25);
     counter->reads_in_flight[server_index]++;
     call_send(call, cluster_broker(server->id), READ_TIMEOUT_MS, sim_now_us(run->sim));
 }
