@@ -13,6 +13,7 @@
 #include "broker/rpc/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/list_groups.h"
+#include "common/wire/statistics.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/offset_fetch.h"
 
@@ -119,7 +120,11 @@ static const void *build_group_request(struct rpc_entry *const *entries, int32_t
                                        struct arena *arena)
 {
     static const struct list_groups_request list = {.include_owners = true};
-    struct offset_fetch_request fetch = {.group_id = entries[count - 1]->key, .topics.count = -1};
+    /* A replaced coordinator returns what an earlier round would have saved. To wait for a dead
+     * follower, once for each group, would instead stop the backup of all offsets. */
+    struct offset_fetch_request fetch = {.group_id = entries[count - 1]->key,
+                                         .topics.count = -1,
+                                         .confirmation = OFFSET_CONFIRMATION_SKIPPED};
     return entries[0]->coordinator != NULL ? arena_dup(arena, &fetch, sizeof fetch) : &list;
 }
 

@@ -580,10 +580,16 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
     X(METRIC_GROUP_REBALANCES, "barnabas_consumergroup_rebalances_total", "counter",               \
       "consumergroup",                                                                             \
       "The group's rebalances since this broker loaded it. Absent before the first.")              \
+    X(METRIC_GROUP_UNCONFIRMED, "barnabas_consumergroup_offsets_unconfirmed", "gauge",             \
+      "consumergroup",                                                                             \
+      "1 if the followers have not [confirmed](monitoring.md#unconfirmed-offsets) this "           \
+      "coordinator, so that the group's offsets and lag may be outdated. Otherwise absent.")       \
     X(METRIC_GROUP_REFUSED_WRITES, "barnabas_consumergroup_refused_writes_total", "counter", "",   \
       "Offset commits and group metadata that were too large, or lacked replicas or a disk.")      \
     X(METRIC_UNKNOWN_LAGS, "barnabas_consumergroup_unknown_lags", "gauge", "",                     \
       "Committed offsets whose lag this scrape could not determine.")                              \
+    X(METRIC_UNCONFIRMED_GROUPS, "barnabas_consumergroup_unconfirmed_groups", "gauge", "",         \
+      "Groups whose offsets are unconfirmed in this scrape.")                                      \
     X(METRIC_CONSUMER_GROUPS,                                                                      \
       "kafka_server_group_coordinator_metrics_protocol_consumer_group_count", "gauge", "",         \
       "Groups that use the consumer protocol (KIP-848).")                                          \

@@ -60,6 +60,11 @@ int64_t replicas_count(const struct replica_manager *manager)
     return (int64_t)manager->count;
 }
 
+bool replicas_commit_acks_one(const struct replica_manager *manager)
+{
+    return !manager->has_previous_release;
+}
+
 bool replica_is_deleted(const struct replica *replica)
 {
     return replica->deleting;

@@ -31,6 +31,8 @@ struct follower_statistics {
 };
 
 int64_t replicas_count(const struct replica_manager *manager);
+/* Returns true if leaders answer acks=1 after the commit, unless their topic chooses otherwise. */
+bool replicas_commit_acks_one(const struct replica_manager *manager);
 struct follower_statistics replica_follower_statistics(const struct replica *replica,
                                                        int32_t index);
 

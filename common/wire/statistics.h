@@ -11,6 +11,17 @@ enum statistics_section_bit {
     STATISTICS_METRICS = 1 << 8,
 };
 
+/* How long a coordinator waits for its followers before it reports offsets as unconfirmed. That is
+ * enough for two round trips between continents, and less than a stage of the console's poll. */
+enum { OFFSET_CONFIRMATION_WAIT_MS = 1000 };
+
+/* The private field `confirmation` of OffsetFetch. Any other value counts as REQUIRED. */
+enum offset_confirmation {
+    OFFSET_CONFIRMATION_REQUIRED,
+    OFFSET_CONFIRMATION_OPTIONAL, /* From version 8, a failure only sets is_unconfirmed. */
+    OFFSET_CONFIRMATION_SKIPPED
+};
+
 /* The positions in a client's `reported` array, which holds what it has measured itself (KIP-714).
  */
 enum client_reported {

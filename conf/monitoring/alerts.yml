@@ -41,7 +41,7 @@ groups:
         labels: {severity: critical, condition: under_min_isr}
         annotations:
           summary: >-
-            {{ $labels.instance }} rejects acks=all writes to {{ $value }} partition(s).
+            {{ $labels.instance }} rejects writes to {{ $value }} partition(s).
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderminisr
 
       - alert: BarnabasNoActiveController

@@ -33,6 +33,7 @@ static void send_configs(struct poll *p, int first, int count)
                                wire_str("leader.replication.throttled.replicas"),
                                wire_str("follower.replication.throttled.replicas"),
                                wire_str("unclean.leader.election.enable"),
+                               wire_str("acks.one.early.response"),
                                wire_str("remote.storage.enable"),
                                wire_str("remote.backup.target.ms"),
                                wire_str("remote.log.delete.on.disable"),

@@ -2,7 +2,8 @@
  *
  * Happy path: a poll lists the groups, and reads those on screen and a share of the others. A group
  * that its coordinator reports with DescribeStatistics is read only when its members have changed.
- * Failure modes: the groups of a broker that does not respond keep their last values. */
+ * Failure modes: the groups of a broker that does not respond keep their last values. A coordinator
+ * that cannot confirm its leadership returns the offsets with a mark. */
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/consumer_group_describe.h"
@@ -12,6 +13,7 @@
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/share_group_describe.h"
 #include "common/wire/messages/streams_group_describe.h"
+#include "common/wire/statistics.h"
 #include "console/base/clock.h"
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
@@ -164,6 +166,7 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
     struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, on_committed);
     struct offset_fetch_request *r = c->request;
     const struct wire_str *texts = copy_names(c, names);
+    r->confirmation = OFFSET_CONFIRMATION_OPTIONAL;
     ITEMS_NEW(&c->arena, r->groups, names->count);
     for (int i = 0; i < names->count; i++) {
         r->groups.items[i].group_id = texts[i];
@@ -259,7 +262,9 @@ static void request_from_coordinator(struct poll *p, int32_t broker, const uint8
         const struct group_type *type = group_type_of(g);
         struct names *same = &batch.of_type[type->id];
         same->items[same->count++] = g->group;
-        if (!type->has_share_state) {
+        /* An isolated coordinator reports its offsets, but refuses OffsetFetch. */
+        bool is_only_reported = g->offsets_unconfirmed && g->reporter == broker;
+        if (!type->has_share_state && !is_only_reported) {
             batch.committing.items[batch.committing.count++] = g->group;
         }
         if (++batch.count == GROUPS_PER_REQUEST) {

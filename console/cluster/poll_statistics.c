@@ -38,6 +38,10 @@ struct statistics_source {
     uint64_t retry_ms;       /* When to ask a broker that refused, as returned by uv_now(). */
     uint64_t complete_round; /* The poll in which the last pass ended. */
     bool has_log_dirs;       /* The last response described the log directories. */
+    /* The partitions of __consumer_offsets that the current pass has confirmed. They are valid if
+     * has_confirmation is set, which it never is for 0.13.0. */
+    struct bytes confirmed_partitions;
+    bool has_confirmation;
     int64_t incarnation;
     int64_t topics_version;
     int64_t brokers_version;
@@ -57,6 +61,7 @@ static void free_source(struct statistics_source *s)
     bytes_free(&s->cursor);
     bytes_free(&s->pass_cursor);
     bytes_free(&s->missed_cursor);
+    bytes_free(&s->confirmed_partitions);
 }
 
 void poll_statistics_free(struct statistics_poll *s)
@@ -212,6 +217,7 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
         note_voters(p, r->broker);
         s->has_log_dirs = true;
         apply_broker_statistics(p->draft, b, r, now_ms);
+        apply_acks_one_topics(p->draft, r->broker, now_ms);
     }
     if (!apply_partition_statistics(p->draft, b, r, now_ms)) {
         if (s->missed_round == 0) {
@@ -228,6 +234,23 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
     if (r->clients != NULL || (r->denied_sections & STATISTICS_CLIENTS) != 0) {
         client_tracker_apply(&p->statistics.clients, b->id, r, now_ms);
     }
+}
+
+/* The first page of a pass has the confirmation, which holds for the groups of all its pages. */
+static void note_confirmation(struct poll *p, struct statistics_source *s,
+                              const struct describe_statistics_response *r)
+{
+    if (r->confirmed_offsets_partitions.count >= 0) {
+        s->has_confirmation = true;
+        s->confirmed_partitions.size = 0;
+        bytes_append(&s->confirmed_partitions, r->confirmed_offsets_partitions.items,
+                     (size_t)r->confirmed_offsets_partitions.count * sizeof(int32_t));
+    }
+    if (s->has_confirmation) {
+        apply_offset_confirmation(p->draft, s->broker, (const void *)s->confirmed_partitions.data,
+                                  s->confirmed_partitions.size / sizeof(int32_t));
+    }
+    s->has_confirmation &= r->has_more;
 }
 
 static void request_page(struct poll *p, const struct statistics_source *s, int32_t sections,
@@ -255,6 +278,7 @@ static void on_statistics(struct call *c, const void *response)
     note_versions(p, s, r);
     forget_statistics(p->draft, b->id, r->reset_sections);
     apply_sections(p, s, b, r, now_ms);
+    note_confirmation(p, s, r);
     on_conditions(c, r);
     set_cursor(&s->cursor, r->cursor.data, r->cursor.size > 0 ? (size_t)r->cursor.size : 0);
     if (!r->has_more) {

@@ -131,6 +131,17 @@ static void flag_missing_backups(struct model *m)
     }
 }
 
+/* The settings are compared again, so that the notice ends as soon as they have been corrected. */
+static void flag_acks_one_topics(struct model *m)
+{
+    FOR_EACH_MUTABLE(t, m->topics, m->topic_count) {
+        t->has_acks_one_at_risk =
+            t->acks_one_read_ms != 0 &&
+            m->taken_ms - t->acks_one_read_ms <= HEALTH_REPORT_LIFETIME_MS && !t->responds_early &&
+            (!model_known(t->min_insync) || t->min_insync >= model_lowest_replication_factor(t));
+    }
+}
+
 /* Kafka's default replication factor for these topics is 3. A smaller cluster can have one replica
  * on each broker. */
 static void flag_internal_topics(struct model *m)
@@ -236,6 +247,7 @@ void model_derive(struct model *draft)
     flag_idle_brokers(draft);
     flag_internal_topics(draft);
     flag_missing_backups(draft);
+    flag_acks_one_topics(draft);
     for (int i = 0; i < draft->group_count; i++) {
         derive_group(draft, &draft->groups[i]);
     }

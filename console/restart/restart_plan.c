@@ -1,5 +1,6 @@
 #include "console/restart/restart_plan.h"
 
+#include "console/model/health/condition_causes.h"
 #include "console/model/health/voters.h"
 #include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/freshness.h"
@@ -67,6 +68,26 @@ static void sort_nodes(struct restart_plan *plan, int32_t active_controller)
     move_to_end(plan, plan->node_count - peers + at - first);
 }
 
+static bool has_replica_on_node(const struct restart_plan *plan, const struct model_partition *p)
+{
+    return ARRAY_ANY(node, plan->nodes, plan->node_count, model_find_replica(p, node->id) != NULL);
+}
+
+static void add_acks_one_topics(struct restart_plan *plan, const struct model *m)
+{
+    plan->acks_one_topics =
+        arena_array(&plan->arena, (size_t)m->topic_count + 1, sizeof *plan->acks_one_topics);
+    FOR_EACH(t, m->topics, m->topic_count) {
+        if (t->has_acks_one_at_risk &&
+            ARRAY_ANY(p, t->partitions, t->partition_count, has_replica_on_node(plan, p))) {
+            char remedy[TEXT_MAX] = "";
+            acks_one_advise(t, remedy);
+            plan->acks_one_topics[plan->acks_one_topic_count++] = (struct restart_topic){
+                arena_strdup(&plan->arena, t->name), arena_strdup(&plan->arena, remedy)};
+        }
+    }
+}
+
 enum err restart_plan_select(struct restart_plan *plan, const struct model *m, const char *rack,
                              const char *ids, struct err_text *text)
 {
@@ -93,6 +114,7 @@ enum err restart_plan_select(struct restart_plan *plan, const struct model *m, c
         }
     }
     sort_nodes(plan, m->quorum.leader);
+    add_acks_one_topics(plan, m);
     return ERR_NONE;
 }
 

@@ -44,11 +44,19 @@ struct restart_plan {
     int64_t timeout_ms; /* The limit of each wait. */
     struct restart_node *nodes;
     int node_count;
+    /* The topics that refuse their acks=1 writes while one of the nodes restarts. The change
+     * journal does not keep them. */
+    struct restart_topic {
+        const char *name;
+        const char *remedy; /* In the syntax of advice.h. */
+    } *acks_one_topics;
+    int acks_one_topic_count;
 };
 
-/* Sets the cluster id and the nodes: those that `rack` and `ids` select (outage_select()), or all
- * if both are NULL. Brokers come first, rack by rack. The active controller comes last, and so does
- * its rack. Fails, and sets `text`, if the selection is invalid or the quorum cannot be read. */
+/* Sets the cluster id, the topics and the nodes: those that `rack` and `ids` select
+ * (outage_select()), or all if both are NULL. Brokers come first, rack by rack. The active
+ * controller comes last, and so does its rack. Fails, and sets `text`, if the selection is invalid
+ * or the quorum cannot be read. */
 enum err restart_plan_select(struct restart_plan *plan, const struct model *m, const char *rack,
                              const char *ids, struct err_text *text);
 void restart_plan_free(struct restart_plan *plan);

@@ -1,12 +1,14 @@
-/* OffsetFetch with require_stable, on three brokers and a separate controller. The group has
+/* The confirmation of reads of offsets, on three brokers and a separate controller. The group has
  * committed offset 100. A replaced coordinator of Apache Kafka 4.4.0 returns that offset even after
  * its successor has acknowledged 200. */
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "common/wire/statistics.h"
 #include "tests/broker/node_fixture.h"
 #include "tests/support/test_main.h"
 
@@ -66,7 +68,8 @@ static int64_t receive_read(struct raw_conn *c, int32_t id)
 {
     const struct offset_fetch_response *response =
         raw_conn_receive(c, WIRE_OFFSET_FETCH, 7, id, &arena);
-    assert_int_equal(response->topics.count, response->error_code == KAFKA_NONE);
+    assert_int_equal(response->topics.count, 1);
+    assert_int_equal(response->topics.items->partitions.items->error_code, response->error_code);
     return response->error_code != KAFKA_NONE
                ? -(int64_t)response->error_code
                : response->topics.items->partitions.items->committed_offset;
@@ -169,16 +172,13 @@ static void a_stable_read_takes_one_round_trip_and_writes_nothing(void **state U
     for (int i = 1; i <= 5; i++) {
         sim_run_for(cluster->sim, 130);
         int64_t start_ms = now_ms();
-        assert_int_equal(read_offset(true), 100);
+        assert_int_equal(read_offset(i % 2 == 0), 100);
         assert_in_range(now_ms() - start_ms, ROUND_TRIP_MS, ROUND_TRIP_MS + CLIENT_MS);
         assert_int_equal(count_queries(second), queries + i);
     }
     assert_int_equal(log_end_offset(), end);
 
     queries = count_queries(second);
-    int64_t start_ms = now_ms();
-    assert_int_equal(read_offset(false), 100);
-    assert_in_range(now_ms() - start_ms, 0, CLIENT_MS);
     assert_int_equal(commit(coordinator, 200), KAFKA_NONE);
     assert_int_equal(count_queries(second), queries);
     assert_int_equal(log_end_offset(), end + 1);
@@ -221,7 +221,7 @@ static void a_replaced_coordinator_learns_of_its_successor(void **state UNUSED)
     start("2");
     sim_partition(node(coordinator)->node, node(CONTROLLER)->node, true);
     commit_at_successor(200);
-    assert_int_equal(read_offset(false), 100);
+    assert_int_equal(read_offset(false), -KAFKA_NOT_COORDINATOR);
     assert_int_equal(read_offset(true), -KAFKA_NOT_COORDINATOR);
 
     struct offset_fetch_request_group groups[] = {
@@ -251,10 +251,14 @@ static void a_waiting_read_ends_with_its_connection_or_its_broker(void **state U
     struct raw_conn *other = raw_conn_new(node(coordinator));
     send_read(other, true);
     send_read(conn, true);
+    struct raw_conn *observer = raw_conn_new(node(coordinator));
+    raw_conn_send(observer, WIRE_DESCRIBE_STATISTICS, 0,
+                  &(struct describe_statistics_request){.sections = STATISTICS_GROUPS});
     sim_run_for(cluster->sim, 100);
-    assert_int_equal(other->received, 0);
+    assert_int_equal(other->received + observer->received, 0);
     raw_conn_free(other);
-    sim_run_for(cluster->sim, 100);
+    raw_conn_free(observer);
+    sim_run_for(cluster->sim, OFFSET_CONFIRMATION_WAIT_MS + 100);
 }
 
 /* The sole member of the ISR never counts as isolated, but a member of the ELR can replace it. */
@@ -275,8 +279,8 @@ static void eligible_leader_replicas_must_confirm_too(void **state UNUSED)
     nodes_start(node(third));
     assert_true(nodes_await(node(second)) && nodes_await(node(third)));
     commit_at_successor(200);
-    assert_int_equal(read_offset(false), 100);
-    assert_int_equal(read_offset(true), -KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(read_offset(false), -KAFKA_NOT_COORDINATOR);
+    assert_int_equal(read_offset(true), -KAFKA_NOT_COORDINATOR);
 }
 
 static void a_follower_that_cannot_commit_alone_need_not_be_reachable(void **state UNUSED)
@@ -285,14 +289,14 @@ static void a_follower_that_cannot_commit_alone_need_not_be_reachable(void **sta
     sim_block_port(node(coordinator)->node, node(second)->node, BROKER_PORT);
     assert_int_equal(read_offset(true), 100);
     sim_block_port(node(coordinator)->node, node(third)->node, BROKER_PORT);
-    assert_int_equal(read_offset(true), -KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(read_offset(true), -KAFKA_NOT_COORDINATOR);
 }
 
 static void a_follower_that_can_commit_alone_must_be_reachable(void **state UNUSED)
 {
     start("1");
     sim_block_port(node(coordinator)->node, node(second)->node, BROKER_PORT);
-    assert_int_equal(read_offset(true), -KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(read_offset(true), -KAFKA_NOT_COORDINATOR);
     sim_block_port(node(coordinator)->node, node(second)->node, 0);
     assert_int_equal(read_offset(true), 100);
 }
@@ -305,7 +309,87 @@ static void stable_reads_need_no_controller(void **state UNUSED)
     assert_int_equal(read_offset(true), 100);
     /* Without a session, min.insync.replicas may have been lowered. */
     sim_block_port(node(coordinator)->node, node(second)->node, BROKER_PORT);
-    assert_int_equal(read_offset(true), -KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(read_offset(true), -KAFKA_NOT_COORDINATOR);
+}
+
+/* kafka-go and aiokafka send version 1, whose response has an error only for each partition. */
+static void every_version_reports_a_failed_confirmation(void **state UNUSED)
+{
+    start("1");
+    sim_block_port(node(coordinator)->node, node(second)->node, BROKER_PORT);
+    struct offset_fetch_request_topic topic = {wire_str("t"), {(int32_t[]){0, 1}, 2}};
+    struct offset_fetch_request request = {.group_id = wire_str("g"), .topics = {&topic, 1}};
+    for (int16_t version = 1; version <= 7; version++) {
+        const struct offset_fetch_response *response =
+            raw_conn_call(conn, WIRE_OFFSET_FETCH, version, &request, &arena);
+        assert_int_equal(response->error_code, version >= 2 ? KAFKA_NOT_COORDINATOR : KAFKA_NONE);
+        assert_int_equal(response->topics.count, 1);
+        assert_int_equal(response->topics.items->partitions.count, 2);
+        FOR_EACH_ITEM(partition, response->topics.items->partitions) {
+            assert_int_equal(partition->error_code, KAFKA_NOT_COORDINATOR);
+            assert_int_equal(partition->committed_offset, -1);
+        }
+    }
+}
+
+/* Returns true if the offset is marked as unconfirmed. */
+static bool observe_by_fetch(enum offset_confirmation confirmation)
+{
+    struct offset_fetch_request_group group = {.group_id = wire_str("g"),
+                                               .topics.count = -1,
+                                               .member_id = WIRE_STR_NULL,
+                                               .member_epoch = -1};
+    struct offset_fetch_request request = {.groups = {&group, 1},
+                                           .confirmation = (int8_t)confirmation};
+    const struct offset_fetch_response *response =
+        raw_conn_call(conn, WIRE_OFFSET_FETCH, 8, &request, &arena);
+    assert_int_equal(response->groups.items->error_code, KAFKA_NONE);
+    assert_int_equal(response->groups.items->topics.items->partitions.items->committed_offset, 100);
+    return response->groups.items->is_unconfirmed;
+}
+
+static bool observe_by_statistics(void)
+{
+    struct describe_statistics_request request = {.sections = STATISTICS_GROUPS};
+    const struct describe_statistics_response *response =
+        raw_conn_call(conn, WIRE_DESCRIBE_STATISTICS, 0, &request, &arena);
+    assert_int_equal(response->groups.count, 1);
+    assert_int_equal(response->groups.items->topics.items->offsets.items->committed_offset, 100);
+    assert_in_range(response->confirmed_offsets_partitions.count, 0, 1);
+    return response->confirmed_offsets_partitions.count == 0;
+}
+
+static void an_observer_gets_unconfirmed_offsets_promptly(void **state UNUSED)
+{
+    start("1");
+    assert_false(observe_by_fetch(OFFSET_CONFIRMATION_OPTIONAL));
+    assert_false(observe_by_statistics());
+
+    sim_block_port(node(coordinator)->node, node(second)->node, BROKER_PORT);
+    int64_t start_ms = now_ms();
+    assert_true(observe_by_fetch(OFFSET_CONFIRMATION_OPTIONAL));
+    assert_true(observe_by_statistics());
+    assert_in_range(now_ms() - start_ms, 0, 2 * (OFFSET_CONFIRMATION_WAIT_MS + CLIENT_MS));
+
+    start_ms = now_ms();
+    assert_false(observe_by_fetch(OFFSET_CONFIRMATION_SKIPPED));
+    assert_in_range(now_ms() - start_ms, 0, CLIENT_MS);
+
+    sim_block_port(node(coordinator)->node, node(second)->node, 0);
+    assert_int_equal(read_offset(false), 100);
+    assert_false(observe_by_statistics());
+}
+
+static void a_replaced_or_isolated_coordinator_marks_its_statistics(void **state UNUSED)
+{
+    start("2");
+    sim_partition(node(coordinator)->node, node(CONTROLLER)->node, true);
+    commit_at_successor(200);
+    assert_true(observe_by_fetch(OFFSET_CONFIRMATION_OPTIONAL));
+    assert_true(observe_by_statistics());
+    cut_off_coordinator();
+    sim_run_for(cluster->sim, 20000);
+    assert_true(observe_by_statistics());
 }
 
 TEST_MAIN()
@@ -321,6 +405,9 @@ TEST_MAIN()
         CASE(a_follower_that_cannot_commit_alone_need_not_be_reachable),
         CASE(a_follower_that_can_commit_alone_must_be_reachable),
         CASE(stable_reads_need_no_controller),
+        CASE(every_version_reports_a_failed_confirmation),
+        CASE(an_observer_gets_unconfirmed_offsets_promptly),
+        CASE(a_replaced_or_isolated_coordinator_marks_its_statistics),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,6 +11,7 @@
 #include "broker/metrics/failure_table.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/state/hung_disks.h"
+#include "broker/replica/statistics.h"
 #include "common/base/config.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
@@ -19,8 +20,7 @@
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
 
 /* The handlers of these APIs wait for no disk, no other node and no other client. */
-static const int16_t immediate_apis[] = {WIRE_METADATA,     WIRE_FIND_COORDINATOR,
-                                         WIRE_OFFSET_FETCH, WIRE_HEARTBEAT,
+static const int16_t immediate_apis[] = {WIRE_METADATA, WIRE_FIND_COORDINATOR, WIRE_HEARTBEAT,
                                          WIRE_API_VERSIONS, WIRE_DESCRIBE_CLUSTER};
 
 static void arm_probe(struct api_context *api)
@@ -68,6 +68,7 @@ void api_statistics_record_pauses(struct api_context *api)
 void api_statistics_stop(struct api_context *api)
 {
     env_timer_cancel(api->env, &api->statistics.probe.timer);
+    acks_one_topics_free(&api->statistics.acks_one_topics);
 }
 
 static struct describe_statistics_response_histogram
@@ -287,6 +288,8 @@ void statistics_begin_broker(struct statistics_call *call)
     api_history_fill_statistics(request, out);
     fill_conditions(request, out);
     fill_client_failures(request, out);
+    acks_one_topics_report(request, out);
+    out->commits_acks_one = api->replicas != NULL && replicas_commit_acks_one(api->replicas);
     out->doubted_clocks.items = arena_dup(&request->arena, api->statistics.doubted_clocks,
                                           sizeof api->statistics.doubted_clocks);
     out->doubted_clocks.count = api->statistics.doubted_clock_count;

@@ -3,8 +3,9 @@
  * Happy path: the handler fills the requested sections in slices, and stops when the response is
  * full. The cursor that it returns records where to continue, and what the client has seen.
  *
- * Failure modes: a cursor of another process, or a malformed one, lists everything again. So does
- * the first pass after an ACL change, because the client may now see other objects. */
+ * Failure modes: offsets whose coordinator is not confirmed in time are reported, but not listed as
+ * confirmed. A cursor of another process, or a malformed one, lists everything again. So does the
+ * first pass after an ACL change, because the client may now see other objects. */
 #include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/metadata/security_entries.h"
@@ -167,6 +168,40 @@ static bool step(struct request *request)
     return false;
 }
 
+static void report_confirmation(struct request *request)
+{
+    struct statistics_call *call = request->state;
+    call->response->confirmed_offsets_partitions.count = 0;
+    for (int32_t partition = 0; partition < call->confirmation.partition_count; partition++) {
+        if (offset_confirmation_covers(&call->confirmation, partition)) {
+            *API_APPEND(request, call->response->confirmed_offsets_partitions) = partition;
+        }
+    }
+    request_run_in_slices(request, step);
+}
+
+static void on_confirmation_done(struct offset_confirmation_round *round)
+{
+    request_yield(CONTAINER_OF(round, struct statistics_call, confirmation)->request,
+                  report_confirmation);
+}
+
+static void cancel_confirmation(struct request *request)
+{
+    offset_confirmation_cancel_round(&((struct statistics_call *)request->state)->confirmation);
+}
+
+/* Only the first response of a pass waits. It does so before it reads anything, so that its
+ * counters belong to its uptime_ms. */
+static bool needs_confirmation(const struct statistics_call *call)
+{
+    const struct describe_statistics_request *body = call->request->body;
+    return (body->sections & STATISTICS_GROUPS) != 0 &&
+           call->request->context.listener != API_CONTROLLER &&
+           call->cursor.finished_sections == 0 && call->cursor.partitions.started == 0 &&
+           call->cursor.groups.started == 0;
+}
+
 void api_describe_statistics(struct request *request)
 {
     const struct describe_statistics_request *body = request->body;
@@ -190,5 +225,14 @@ void api_describe_statistics(struct request *request)
     call->may_describe_cluster =
         api_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
     request->state = call;
-    request_run_in_slices(request, step);
+    if (!needs_confirmation(call)) {
+        request_run_in_slices(request, step);
+        return;
+    }
+    call->confirmation.done = on_confirmation_done;
+    request->cancel = cancel_confirmation;
+    if (offset_confirmation_begin_round(&call->confirmation, request->api->groups,
+                                        &request->arena)) {
+        report_confirmation(request);
+    }
 }

@@ -4,6 +4,7 @@
 
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/coordinator/group/mirror_reports.h"
+#include "broker/coordinator/group/offset_confirmation.h"
 #include "broker/tier/tier.h"
 #include "common/wire/messages/describe_statistics.h"
 
@@ -28,6 +29,7 @@ struct statistics_call {
     int section_index;
     bool has_begun_section;
     struct uuid denied_topic_id; /* The last topic that the partitions section has omitted. */
+    struct offset_confirmation_round confirmation;
     struct group_reader groups;
     struct mirror_scan mirrors;
 };

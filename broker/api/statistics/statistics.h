@@ -1,6 +1,7 @@
 /* The state that DescribeStatistics keeps between requests. None of it belongs to one client. */
 #pragma once
 
+#include "broker/api/statistics/acks_one_topics.h"
 #include "broker/api/statistics/node_series.h"
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
@@ -47,6 +48,7 @@ struct api_statistics {
     int64_t configs_version;
     int64_t security_version;
     struct loop_probe probe;
+    struct acks_one_topics acks_one_topics;
     struct node_series series;                /* The probe samples it. */
     const struct condition_state *conditions; /* Indexed by enum node_condition, or NULL. */
     const struct disk_monitor *disks;         /* Indexed like the log directories, or NULL. */
@@ -60,5 +62,5 @@ struct api_statistics {
 void api_statistics_apply(struct api_context *api, const struct image_delta *delta);
 /* Keeps the timer running, so that a client's first request learns of earlier pauses. */
 void api_statistics_record_pauses(struct api_context *api);
-/* Cancels the timer. Call this after closing all connections. */
+/* Cancels the timer and frees the state. Call this after closing all connections. */
 void api_statistics_stop(struct api_context *api);

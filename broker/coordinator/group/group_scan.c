@@ -57,6 +57,7 @@ enum group_scan_step group_scan_next(struct groups *groups, struct group_scan *s
     scan->state = summary.state;
     scan->member_count = summary.member_count;
     scan->rebalance_count = group->events.rebalance_count;
+    scan->offsets_partition = shard->base.partition;
     scan->topic_name.size = 0;
     return GROUP_SCAN_GROUP;
 }

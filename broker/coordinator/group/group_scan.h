@@ -18,6 +18,7 @@ struct group_scan {
     const char *state;
     int32_t member_count;
     int64_t rebalance_count;
+    int32_t offsets_partition; /* Its partition of __consumer_offsets. */
     /* These fields are set by GROUP_SCAN_OFFSET, for the last group. Offsets are sorted by topic.
      */
     const struct image_topic *topic;

@@ -137,13 +137,13 @@ void coordinator_call_await_part(struct coordinator_call *call, struct coordinat
 }
 
 void coordinator_call_await_leadership(struct coordinator_call *call,
-                                       struct coordinator_shard *shard,
+                                       struct coordinator_shard *shard, int32_t timeout_ms,
                                        void (*fail)(void *part, enum kafka_error error), void *part)
 {
     struct call_wait *wait = add_wait(call);
     wait->fail_part = fail;
     wait->part = part;
-    coordinator_await_leadership(shard, &wait->wait);
+    coordinator_await_leadership(shard, &wait->wait, timeout_ms);
 }
 
 static void store_error(void *field, enum kafka_error error)

@@ -251,8 +251,10 @@ struct coordinator_wait {
 void coordinator_await(struct coordinator_shard *shard, struct coordinator_wait *wait);
 /* Calls wait->done once it is certain that no other coordinator had acknowledged a write to the
  * partition before this call, possibly before returning. It writes nothing, and does not wait for
- * the shard's own records. The errors are those of coordinator_await. */
-void coordinator_await_leadership(struct coordinator_shard *shard, struct coordinator_wait *wait);
+ * the shard's own records. Errors: COORDINATOR_NOT_AVAILABLE after `timeout_ms`, and
+ * NOT_COORDINATOR. */
+void coordinator_await_leadership(struct coordinator_shard *shard, struct coordinator_wait *wait,
+                                  int32_t timeout_ms);
 /* Does nothing unless the wait is pending. */
 void coordinator_wait_cancel(struct coordinator_wait *wait);
 
@@ -353,7 +355,7 @@ void coordinator_call_await_part(struct coordinator_call *call, struct coordinat
                                  void (*fail)(void *part, enum kafka_error error), void *part);
 /* Like coordinator_call_await_part, but waits as coordinator_await_leadership does. */
 void coordinator_call_await_leadership(struct coordinator_call *call,
-                                       struct coordinator_shard *shard,
+                                       struct coordinator_shard *shard, int32_t timeout_ms,
                                        void (*fail)(void *part, enum kafka_error error),
                                        void *part);
 /* Sends the filled-in response once everything appended to the shard so far is committed. If that

@@ -44,7 +44,8 @@ static void on_timeout(struct env_timer *timer)
                   KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
-void coordinator_await_leadership(struct coordinator_shard *shard, struct coordinator_wait *wait)
+void coordinator_await_leadership(struct coordinator_shard *shard, struct coordinator_wait *wait,
+                                  int32_t timeout_ms)
 {
     struct coordinator *coordinator = shard->coordinator;
     ASSERT(wait->shard == NULL && shard->state == SHARD_ACTIVE);
@@ -59,7 +60,7 @@ void coordinator_await_leadership(struct coordinator_shard *shard, struct coordi
     wait->read_number = leadership_check_begin(shard->reads->check);
     wait->timeout.fire = on_timeout;
     list_push(&shard->reads->waits, &wait->node);
-    env_timer_after(coordinator->env, &wait->timeout, coordinator->commit_timeout_ms);
+    env_timer_after(coordinator->env, &wait->timeout, timeout_ms);
     if (is_oldest) {
         complete_decided_reads(shard);
     }

@@ -149,6 +149,34 @@ bool scrape_share_deliveries(struct scrape *scrape)
     return true;
 }
 
+static void on_confirmation_done(struct offset_confirmation_round *round)
+{
+    struct scrape *scrape = CONTAINER_OF(round, struct scrape, confirmation);
+    scrape->awaits_confirmation = false;
+    env_post(scrape->broker->env, &scrape->resume);
+}
+
+bool scrape_confirmation(struct scrape *scrape)
+{
+    scrape->confirmation.done = on_confirmation_done;
+    scrape->awaits_confirmation = !offset_confirmation_begin_round(
+        &scrape->confirmation, scrape->broker->groups, &scrape->samples->arena);
+    return false;
+}
+
+/* The share coordinator, and not this one, has the offsets of a share group. */
+static void mark_if_unconfirmed(struct scrape *scrape, const struct group_scan *group)
+{
+    if (offset_confirmation_covers(&scrape->confirmation, group->offsets_partition) ||
+        strcmp(group->type, "share") == 0) {
+        return;
+    }
+    scrape->totals[METRIC_UNCONFIRMED_GROUPS]++;
+    if (scrape_admit(scrape, SECTION_GROUPS, scrape->groups.labels, 1, 1 + group->member_count)) {
+        samples_add(scrape->samples, METRIC_GROUP_UNCONFIRMED, scrape->groups.labels, 1);
+    }
+}
+
 static void add_group(struct scrape *scrape, const struct group_scan *group)
 {
     scrape->groups.labels = samples_label(scrape->samples, NULL, "consumergroup", group->group_id);
@@ -209,6 +237,7 @@ bool scrape_groups(struct scrape *scrape)
     enum group_scan_step step = group_scan_next(scrape->broker->groups, scan);
     if (step == GROUP_SCAN_GROUP) {
         add_group(scrape, scan);
+        mark_if_unconfirmed(scrape, scan);
     } else if (step == GROUP_SCAN_OFFSET) {
         add_offset(scrape, scan);
     }

@@ -12,11 +12,22 @@ static const struct {
     bool (*step)(struct scrape *scrape);
     bool needs_coordinators;
 } stages[] = {
-    {scrape_node, false},       {scrape_connections, false},     {scrape_quotas, false},
-    {scrape_requests, false},   {scrape_partitions, false},      {scrape_transactions, true},
-    {scrape_share_state, true}, {scrape_groups, true},           {scrape_watermarks, true},
-    {scrape_group_lag, true},   {scrape_share_lag, true},        {scrape_telemetry_totals, true},
-    {scrape_telemetry, true},   {scrape_share_deliveries, true}, {scrape_mirrors, true},
+    {scrape_node, false},
+    {scrape_connections, false},
+    {scrape_quotas, false},
+    {scrape_requests, false},
+    {scrape_partitions, false},
+    {scrape_transactions, true},
+    {scrape_share_state, true},
+    {scrape_confirmation, true},
+    {scrape_groups, true},
+    {scrape_watermarks, true},
+    {scrape_group_lag, true},
+    {scrape_share_lag, true},
+    {scrape_telemetry_totals, true},
+    {scrape_telemetry, true},
+    {scrape_share_deliveries, true},
+    {scrape_mirrors, true},
 };
 
 enum { STAGES = ARRAY_LENGTH(stages) };
@@ -24,6 +35,11 @@ enum { STAGES = ARRAY_LENGTH(stages) };
 static void keep_longest(int64_t *longest_us, int64_t duration_us)
 {
     *longest_us = duration_us > *longest_us ? duration_us : *longest_us;
+}
+
+static bool awaits_other_brokers(const struct scrape *scrape)
+{
+    return scrape->awaits_confirmation || scrape->watermarks.pending_queries > 0;
 }
 
 static void run_slice(struct env_post *post)
@@ -36,7 +52,7 @@ static void run_slice(struct env_post *post)
     int64_t limit = scrape->samples->work + SLICE_WORK;
     scrape_choose_detail(scrape);
     while (scrape->stage < STAGES && scrape->samples->work < limit &&
-           scrape->watermarks.pending_queries == 0) {
+           !awaits_other_brokers(scrape)) {
         if ((stages[scrape->stage].needs_coordinators && !has_coordinators) ||
             !stages[scrape->stage].step(scrape)) {
             scrape->stage++;
@@ -47,7 +63,7 @@ static void run_slice(struct env_post *post)
     keep_longest(&scrape->longest_slice_cpu_us, env_thread_cpu_us(broker->env) - start_cpu_us);
     if (scrape->stage == STAGES) {
         scrape_finish(broker);
-    } else if (scrape->watermarks.pending_queries == 0) {
+    } else if (!awaits_other_brokers(scrape)) {
         env_post(broker->env, &scrape->resume);
     }
 }
@@ -89,6 +105,7 @@ void scrape_finish(struct broker *broker)
     }
     scrape_history_free(broker->scrape_history);
     broker->scrape_history = scrape->history;
+    offset_confirmation_cancel_round(&scrape->confirmation);
     watermarks_free(scrape);
     bytes_free(&scrape->partitions.topic_name);
     bytes_free(&scrape->groups.scan.topic_name);

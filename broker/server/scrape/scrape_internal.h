@@ -5,6 +5,7 @@
 
 #include "broker/coordinator/group/group_scan.h"
 #include "broker/coordinator/group/mirror_reports.h"
+#include "broker/coordinator/group/offset_confirmation.h"
 #include "broker/coordinator/transaction/txn_scan.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/metric_table.h"
@@ -101,6 +102,8 @@ struct scrape {
     int next_quota_kind;
     int next_request_type;
     struct partition_position partitions;
+    struct offset_confirmation_round confirmation;
+    bool awaits_confirmation;
     struct group_position groups;
     struct mirror_position mirrors;
     struct txn_scan transactions;
@@ -119,6 +122,7 @@ bool scrape_requests(struct scrape *scrape);
 bool scrape_partitions(struct scrape *scrape);
 bool scrape_transactions(struct scrape *scrape);
 bool scrape_share_state(struct scrape *scrape);
+bool scrape_confirmation(struct scrape *scrape);
 bool scrape_groups(struct scrape *scrape);
 bool scrape_watermarks(struct scrape *scrape);
 bool scrape_group_lag(struct scrape *scrape);

@@ -133,6 +133,11 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     history_sequence int64 0- tag 10341 0-  # last_sequence of DescribeHistory, or 0 without a history.
     voter_ids []int32 0- tag 10350 0-  # The voters that this node knows, also without a quorum.
     numbers bytes 0- tag 10470 0-  # The rows that broker/metrics/metric_table.h marks, as lines of the Prometheus text format.
+    # The topics that this broker has received acks=1 writes for in the last hour, and whose minimum ISR equals
+    # their replicas, of which they have several. Only those that the caller may DESCRIBE.
+    acks_one_topics []string 0- tag 11220 0-
+    # As a leader, this broker answers acks=1 after the commit, except in a topic with acks.one.early.response.
+    commits_acks_one bool 0- tag 11221 0-
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.
@@ -199,6 +204,9 @@ response describe_statistics_response versions 0 flexible 0- key 20001
   # Section 4: the groups of the __consumer_offsets partitions that this broker has loaded. The
   # section is reset when that list changes, so a group that moves is not reported as deleted.
   loaded_offsets_partitions []int32 0-  # Complete in the response that ends the pass.
+  # Those of them for which the followers have confirmed this coordinator. Null except in the first response of
+  # a pass. Release 0.13.0 always sends null.
+  confirmed_offsets_partitions []int32 0- null 0- tag 11220 0- default null
   groups []group 0-
     group_id string 0-
     # GROUP_ID_NOT_FOUND: deleted. GROUP_AUTHORIZATION_FAILED: the caller may only list the group, by

@@ -12,6 +12,7 @@ request offset_fetch_request versions 1-10 flexible 6- key 9
       topic_id uuid 10- ignorable
       partition_indexes []int32 8-
   require_stable bool 7-
+  confirmation int8 6- tag 10000 6- ignorable  # enum offset_confirmation (common/wire/statistics.h)
 response offset_fetch_response versions 1-10 flexible 6- key 9
   throttle_time_ms int32 3- ignorable
   topics []topic 0-7
@@ -35,3 +36,4 @@ response offset_fetch_response versions 1-10 flexible 6- key 9
         metadata string 8- null 8-
         error_code int16 8-
     error_code int16 8- default 0
+    is_unconfirmed bool 8- tag 10000 8- ignorable  # Another coordinator may have newer offsets.

@@ -302,6 +302,7 @@ struct action_plan {
     bool unclean;        /* The election type is UNCLEAN. */
     bool skips_handover; /* leader_moves_review() sets this and the next two. */
     bool may_hand_over;
+    bool has_early_acks; /* A leader that it replaces may answer acks=1 before the commit. */
     bool may_shrink_isr; /* A handover is expected to remove a slow follower from the ISR. */
     bool copies_data;    /* The plan adds replicas, whose data can take a long time to copy. */
     int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */

@@ -122,7 +122,8 @@ static char *format_amount(int64_t count, char out[TEXT_MAX])
 static bool knows_all_groups(const struct model *m)
 {
     return m->parts[MODEL_GROUPS].state == MODEL_READ && !model_may_hide_names(&m->security) &&
-           ARRAY_ALL(g, m->groups, m->group_count, g->offsets_state == MODEL_READ);
+           ARRAY_ALL(g, m->groups, m->group_count,
+                     g->offsets_state == MODEL_READ && !g->offsets_unconfirmed);
 }
 
 static bool knows_all_clients(const struct model *m)

@@ -2,6 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/model/prediction/leader_choice.h"
+#include "console/model/snapshot/broker_status.h"
 #include "console/model/snapshot/healing.h"
 #include "console/model/snapshot/links.h"
 
@@ -38,13 +39,30 @@ static bool explain_no_handover(const struct model *m, char why[TEXT_MAX])
     return why[0] != '\0';
 }
 
+/* Returns true unless both the leader and the topic are known to answer acks=1 after the commit.
+ * No broker does so while a node runs 0.13.0. */
+static bool may_respond_early(const struct action_row *row, const struct model *m)
+{
+    const struct model_topic *t = model_find_topic(m, row->topic);
+    const struct model_broker *leader = model_find_broker(m, (int32_t)row->before);
+    bool has_configs = t != NULL && model_known(t->min_insync);
+    return !has_configs || t->responds_early || leader == NULL || !leader->reports_statistics ||
+           !broker_status_of(leader)->commits_acks_one;
+}
+
 static void describe_method(struct action_plan *plan, const struct model *m, char out[TEXT_MAX])
 {
     char why[TEXT_MAX] = "";
-    plan->may_hand_over = !plan->skips_handover && !explain_no_handover(m, why);
+    bool has_kafka = explain_no_handover(m, why);
+    plan->may_hand_over = !plan->skips_handover && !has_kafka;
+    plan->has_early_acks =
+        has_kafka || ARRAY_ANY(row, plan->rows, plan->row_count,
+                               replaces_leader(plan, row) && may_respond_early(row, m));
     if (plan->skips_handover) {
-        text_add(out, "ordinary election (forced): loses the acks=1 records that the new leader "
-                      "lacks, and retries may duplicate records");
+        text_add(out,
+                 "ordinary election (forced): loses the acks=%d records that the new leader lacks, "
+                 "and retries may duplicate records",
+                 plan->has_early_acks ? 1 : 0);
     } else if (!plan->may_hand_over) {
         text_add(out, "ordinary election (%s): may lose acks=1 records", why);
     } else {
@@ -139,7 +157,7 @@ void leader_moves_advise(struct action *a)
     if (a->plan.may_hand_over) {
         text_add(a->advice,
                  " If it is in the ISR, `barnabas partition elect %s --force` elects it at once, "
-                 "which may lose acks=1 records.",
-                 name);
+                 "which may lose acks=%d records.",
+                 name, a->plan.has_early_acks ? 1 : 0);
     }
 }

@@ -29,7 +29,8 @@ static bool groups_are_fresh(const struct action_spec *spec, const struct model 
 
 static bool is_group_read(const struct model_group *g)
 {
-    return g->error == NULL && g->members_state == MODEL_READ && g->offsets_state == MODEL_READ;
+    return g->error == NULL && g->members_state == MODEL_READ && g->offsets_state == MODEL_READ &&
+           !g->offsets_unconfirmed;
 }
 
 static struct action_row *add_row(struct action_plan *plan, const char *name, const char *reason)

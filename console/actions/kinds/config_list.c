@@ -54,7 +54,7 @@ void config_list_warn_min_isr(const struct config_list *list, int replicas, char
     }
     if (replicas > 0 && min_isr > 1 && min_isr >= replicas) {
         text_add(notice,
-                 "%smin.insync.replicas=%ld %s the replication factor of %d: acks=all writes will "
+                 "%smin.insync.replicas=%ld %s the replication factor of %d: writes will "
                  "fail whenever one replica is down.",
                  notice[0] == '\0' ? "" : " ", min_isr, min_isr > replicas ? "exceeds" : "equals",
                  replicas);

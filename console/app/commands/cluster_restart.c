@@ -52,6 +52,27 @@ static void print_restart_plan(const struct restart_run *run, const char *title)
     fflush(stdout);
 }
 
+static void print_acks_one_topics(const struct restart_plan *plan, const struct target *target)
+{
+    if (plan->acks_one_topic_count == 0) {
+        return;
+    }
+    puts("These topics receive acks=1 writes, and would refuse them while a replica restarts,\n"
+         "because min.insync.replicas equals their number of replicas:");
+    FOR_EACH(t, plan->acks_one_topics, plan->acks_one_topic_count) {
+        printf("  %s: ", TEXT_SAFE(t->name));
+        print_advice(t->remedy, target, stdout);
+    }
+    putchar('\n');
+    fflush(stdout);
+}
+
+static json_t *json_acks_one_topics(const struct restart_plan *plan)
+{
+    return JSON_ARRAY_OF(t, plan->acks_one_topics, plan->acks_one_topic_count,
+                         json_text_encode(t->name));
+}
+
 static json_t *json_nodes(const struct restart_plan *plan)
 {
     return JSON_ARRAY_OF(
@@ -105,8 +126,9 @@ static int finish(const struct restart_run *run, const struct options *o, int st
     }
     if (o->format == FORMAT_JSON) {
         json_auto_t *document =
-            json_pack("{ss so so so}", "result", result, "message", json_text_encode(message), "id",
-                      json_text_encode(id), "nodes", json_nodes(&run->plan));
+            json_pack("{ss so so so so}", "result", result, "message", json_text_encode(message),
+                      "id", json_text_encode(id), "nodes", json_nodes(&run->plan),
+                      "acks_one_topics", json_acks_one_topics(&run->plan));
         json_text_print(document, stdout);
     } else if (status == RUN_ACTION_DONE) {
         puts(TEXT_SAFE(message));
@@ -238,6 +260,7 @@ static int execute(struct restart_run *run, const struct options *o, const struc
                               text_plural(plan->node_count));
     if (o->format == FORMAT_TABLE) {
         print_restart_plan(run, title);
+        print_acks_one_topics(plan, &o->target);
     }
     if ((!o->dry_run && (!action_steps_are_permitted(o, plan->cluster_id, NULL, &text) ||
                          !claim_cluster(run, m != NULL, &text))) ||

@@ -206,7 +206,11 @@ static enum model_health check(const struct options *o, const struct model *m,
         return check_broker(m, o->check_broker, summary);
     }
     if (o->check_group != NULL) {
-        return check_group(m, o->check_group, summary);
+        const struct model_group *g = model_find_group(m, o->check_group);
+        enum model_health health = check_group(m, o->check_group, summary);
+        text_add(summary, "%s",
+                 g != NULL && g->offsets_unconfirmed ? "; its offsets are unconfirmed" : "");
+        return health;
     }
     text_add(summary, "cluster %s", text_or(m->cluster_id, glyph(GLYPH_MISSING)));
     if (!o->wait_healthy) {

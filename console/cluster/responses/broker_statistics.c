@@ -242,6 +242,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     }
     s->read_ms = now_ms;
     read_identity(draft, s, r->broker);
+    s->commits_acks_one = r->broker->commits_acks_one;
     s->doubted_clock_count = MIN(r->broker->doubted_clocks.count, BROKER_MAX_CLOCKS);
     for (int32_t i = 0; i < s->doubted_clock_count; i++) {
         s->doubted_clocks[i] = r->broker->doubted_clocks.items[i];

@@ -195,6 +195,10 @@ static void keep_configs(struct model *draft, struct model_topic *t,
     t->unclean_election = previous != NULL && previous->unclean_election;
     t->is_tiered = previous != NULL && previous->is_tiered;
     t->backup_choice = previous == NULL ? BACKUP_CHOICE_UNREAD : previous->backup_choice;
+    if (previous != NULL) {
+        t->responds_early = previous->responds_early;
+        t->acks_one_read_ms = previous->acks_one_read_ms;
+    }
     t->overrides = previous == NULL ? NULL : previous->overrides;
     t->mirror = previous == NULL ? NULL : previous->mirror;
     t->throttled = previous != NULL && previous->throttled;

@@ -90,6 +90,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
             error = from->error_code;
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
+        t->responds_early &= from->error_code != KAFKA_NONE; /* A full list omits the default. */
         read_retention(t, from);
         t->backup_choice = (int)read_backup_choice(from);
         FOR_EACH_ITEM(c, from->configs) {
@@ -99,6 +100,8 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
                 t->min_insync = parse_number(c->value);
             } else if (wire_str_is(c->name, "unclean.leader.election.enable")) {
                 t->unclean_election = wire_str_is(c->value, "true");
+            } else if (wire_str_is(c->name, "acks.one.early.response")) {
+                t->responds_early = wire_str_is(c->value, "true");
             } else if (wire_str_is(c->name, "remote.storage.enable")) {
                 apply_topic_tiering(t, wire_str_is(c->value, "true"));
             } else if (wire_str_is(c->name, "leader.replication.throttled.replicas") ||

@@ -613,6 +613,7 @@ static struct model_group *begin_offsets_update(struct model *draft, const char 
     if (g != NULL && error_code != KAFKA_NONE) {
         g->offsets_state = is_authorization_error(error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
         g->offset_count = 0;
+        g->offsets_unconfirmed = false;
         set_error(draft, g, api, error_code);
         group_update_merge(draft, g);
         return NULL;
@@ -633,6 +634,7 @@ void apply_committed_offsets(struct model *draft, const struct offset_fetch_resp
             begin_offsets_update(draft, "OffsetFetch", from->group_id, from->error_code, now_ms);
         if (g != NULL &&
             admit_offsets(draft, g, group_update_estimate(&wire_offset_fetch_response, r, i))) {
+            g->offsets_unconfirmed = from->is_unconfirmed;
             read_committed(draft, g, from);
             group_update_merge(draft, g);
         }
@@ -837,7 +839,9 @@ void apply_group_statistics(struct model *draft, int32_t broker,
         if (g->reporter != broker || from->error_code != KAFKA_NONE) {
             reported_activity_forget(g);
         }
+        g->offsets_unconfirmed &= g->reporter == broker; /* 0.13.0 would never clear the mark. */
         g->membership_version = from->membership_version;
+        g->offsets_partition = from->offsets_partition;
         g->reporter = g->coordinator = broker;
         g->state = text_or_null(&draft->arena, from->state);
         g->type = text_or_null(&draft->arena, from->group_type);

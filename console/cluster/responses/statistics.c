@@ -194,6 +194,32 @@ void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, i
     }
 }
 
+DEFINE_ORDER(by_number, int32_t, COMPARE(*a, *b));
+
+void apply_offset_confirmation(struct model *draft, int32_t broker, const int32_t *partitions,
+                               size_t count)
+{
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
+        if (g->reporter == broker && g->offsets_state == MODEL_READ &&
+            !group_type_of(g)->has_share_state) {
+            g->offsets_unconfirmed = count == 0 || bsearch(&g->offsets_partition, partitions, count,
+                                                           sizeof *partitions, by_number) == NULL;
+        }
+    }
+}
+
+void apply_acks_one_topics(struct model *draft,
+                           const struct describe_statistics_response_broker *from, int64_t now_ms)
+{
+    LOCAL_ARENA(scratch);
+    FOR_EACH_ITEM(name, from->acks_one_topics) {
+        struct model_topic *t = model_find_topic(draft, wire_str_dup(&scratch, *name));
+        if (t != NULL) {
+            t->acks_one_read_ms = now_ms;
+        }
+    }
+}
+
 void forget_statistics(struct model *draft, int32_t broker, int32_t sections)
 {
     if ((sections & STATISTICS_PARTITIONS) != 0) {

@@ -22,5 +22,12 @@ bool apply_log_dir_statistics(struct model *draft, struct model_broker *broker,
 void confirm_partitions(struct model *draft);
 /* Ends a pass: all else that the broker has reported in `sections` is current at `now_ms`. */
 void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, int64_t now_ms);
+/* Marks the offsets of the broker's groups as unconfirmed, except in the sorted `partitions` of
+ * __consumer_offsets. */
+void apply_offset_confirmation(struct model *draft, int32_t broker, const int32_t *partitions,
+                               size_t count);
+/* Notes the topics that the broker lists for their acks=1 writes. */
+void apply_acks_one_topics(struct model *draft,
+                           const struct describe_statistics_response_broker *from, int64_t now_ms);
 /* Makes the broker no longer the reporter of anything in `sections`. The values stay. */
 void forget_statistics(struct model *draft, int32_t broker, int32_t sections);

@@ -86,6 +86,12 @@ void cause_add_link(struct model_cause *c, const struct model_link *link);
 void cause_add_quoted(struct model_cause *c, const struct model *m, const char *text);
 struct cause_object cause_object_of_link(const struct model_link *link);
 
+/* acks_one_causes.c */
+
+/* Appends the remedy for a topic with has_acks_one_at_risk. */
+void acks_one_advise(const struct model_topic *t, char out[TEXT_MAX]);
+void acks_one_describe_cause(const struct model *m, struct model_cause *out);
+
 /* backup_causes.c */
 
 int64_t backup_count_problems(const struct model *m);

@@ -35,6 +35,7 @@
     struct type
 
 DEFINE_TEST(is_offline, model_partition, p, model_partition_fault(p) == MODEL_OFFLINE);
+DEFINE_TEST(has_acks_one_at_risk, model_topic, t, t->has_acks_one_at_risk);
 DEFINE_TEST(is_under_min_isr, model_partition, p, model_partition_fault(p) == MODEL_UNDER_MIN_ISR);
 DEFINE_TEST(is_mirror_silent, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_SILENT));
 DEFINE_TEST(is_mirror_stopped, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_STOPPED));
@@ -423,15 +424,16 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_UNDER_MIN_ISR] = {
         .key = "under_min_isr", .severity = MODEL_HEALTH_CRITICAL,
         .what = "partitions under min ISR",
-        .cause = "followers are down or slow; acks=all writes fail",
+        .cause = "followers are down or slow; writes fail",
         .advice = "restore the missing followers",
         .view = "partitions", .name = "under min ISR",
         .of_partition = is_under_min_isr, .is_symptom = true,
         .alerts[0] = {.name = "BarnabasUnderMinIsr", .duration = "1m",
             .expr = "kafka_server_replicamanager_underminisrpartitioncount > 0",
-            .summary = "{{ $labels.instance }} rejects acks=all writes to {{ $value }} "
+            .summary = "{{ $labels.instance }} rejects writes to {{ $value }} "
                 "partition(s).",
-            .runbook = "Writes with `acks=all` fail, and consumers see no new records. Find the "
+            .runbook = "Writes with `acks=all` or `acks=1` fail, and consumers see no new records. "
+                "A topic with `acks.one.early.response=true` still accepts `acks=1`. Find the "
                 "missing replicas with `barnabas partition list` and bring their brokers back. "
                 "`barnabas topic alter TOPIC min.insync.replicas=1` restores writes at "
                 "the price of keeping only one copy."}},
@@ -628,7 +630,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_SLOW_FOLLOWER] = {
         .key = "follower_slow", .severity = MODEL_HEALTH_WARNING,
         .what = "followers slow",
-        .cause = "an in-sync follower lags, which delays acks=all writes",
+        .cause = "an in-sync follower lags, which delays writes",
         .advice = "check the follower's disk and network",
         .view = "leaders", .unfiltered = true,
         .of_broker = is_slow_follower, .is_symptom = true,
@@ -658,7 +660,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_AT_MIN_ISR] = {
         .key = "at_min_isr", .severity = MODEL_HEALTH_WARNING,
         .what = "partitions at min ISR",
-        .cause = "acks=all writes will fail if one more replica is lost",
+        .cause = "writes will fail if one more replica is lost",
         .advice = "do not stop any broker",
         .view = "partitions", .name = "at min ISR",
         .of_partition = is_at_min_isr, .is_symptom = true,
@@ -1432,6 +1434,14 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "causes are a changed password, an expired client certificate and a client that "
                 "uses the wrong protocol. `barnabas user list` shows which users have "
                 "credentials."}},
+    [MODEL_REASON_ACKS_ONE_AT_RISK] = {
+        .key = "acks_one_needs_all_replicas", .severity = MODEL_HEALTH_OK,
+        .what = "topics that would refuse acks=1 writes during a restart",
+        .cause = "min.insync.replicas equals the number of replicas",
+        .advice = "add a replica or lower the minimum, or set acks.one.early.response=true",
+        .view = "topics", .name = "acks=1 at risk",
+        .of_topic = has_acks_one_at_risk, .describe = acks_one_describe_cause,
+        .no_alert = "BarnabasUnderMinIsr fires when the writes are refused."},
     [MODEL_REASON_IDLE] = {
         .key = "broker_idle", .severity = MODEL_HEALTH_OK,
         .what = "brokers idle",

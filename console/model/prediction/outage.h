@@ -27,7 +27,7 @@ struct outage {
     const struct model_link *controller_link;
 };
 
-/* From best to worst. Each effect makes acks=all writes fail or loses records. */
+/* From best to worst. Each effect makes writes fail or loses records. */
 enum outage_effect {
     OUTAGE_NONE,
     OUTAGE_UNDER_MIN_ISR,

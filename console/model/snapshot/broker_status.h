@@ -74,6 +74,7 @@ struct broker_status {
     int64_t waiting_ms;       /* The age of the oldest unanswered request, or 0. */
     int64_t read_ms;          /* When the broker last sent statistics, or 0. */
     const char *version;      /* NULL if unknown. */
+    bool commits_acks_one;    /* It answers acks=1 after the commit, if the topic allows that. */
     bool has_only_kafka_apis; /* It lacks DescribeStatistics, or --standard-apis is set. */
     int32_t metadata_version; /* As Apache Kafka reports it; otherwise 0. */
     int64_t started_ms;       /* Unix time, or 0 if unknown. */

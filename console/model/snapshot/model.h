@@ -154,7 +154,8 @@ enum model_reason_id {
     MODEL_REASON_QUOTA_STARVES,
     MODEL_REASON_UNSUPPORTED_REQUESTS,
     MODEL_REASON_FAILED_LOGINS,
-    MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
+    MODEL_REASON_ACKS_ONE_AT_RISK, /* Topics refuse their acks=1 writes while a replica is down. */
+    MODEL_REASON_IDLE,             /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,
     MODEL_REASON_UNEVEN_TRAFFIC,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
@@ -210,7 +211,7 @@ struct model_dir {
 struct model_impact {
     int64_t offline;
     int64_t unclean;    /* An out-of-sync replica would become the leader. */
-    int64_t unwritable; /* They would stay online, but acks=all writes would fail. */
+    int64_t unwritable; /* They would stay online, but writes would fail. */
     int64_t unknown;    /* The effect depends on a min.insync.replicas that is unknown. */
     int64_t certain;    /* They are affected even if the unresponsive brokers are running. */
     bool loses_quorum;
@@ -387,6 +388,10 @@ struct model_topic {
     int unsafe_cleanup; /* Derived: the settings that can delete the cluster's own state. */
     int backup_choice;  /* enum backup_choice */
     bool lacks_backup;  /* Derived: other topics have a backup, and this one was not left out. */
+    bool responds_early; /* Its acks.one.early.response; false if unknown. */
+    /* When a broker last listed it for its acks=1 writes and its minimum ISR, or 0. */
+    int64_t acks_one_read_ms;
+    bool has_acks_one_at_risk;   /* Derived: it refuses those writes while one replica is down. */
     struct topic_mirror *mirror; /* NULL unless it is a mirror topic; see mirrors.h. */
     /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
      * sets this, and model_change_topic() clears it. */
@@ -493,12 +498,16 @@ struct model_group {
     int members_behind; /* Members that have not reached their target assignment. */
     int32_t coordinator;
     /* The coordinator that reports the group with DescribeStatistics, or MODEL_NO_BROKER, and what
-     * it said of the members. They are not recorded. */
+     * it said of the group. They are not recorded. */
     int32_t reporter;
+    int32_t offsets_partition;
     int64_t membership_version;
     bool members_changed;
     enum model_state members_state;
     enum model_state offsets_state;
+    /* The coordinator could not confirm its leadership, so a successor may have newer offsets. They
+     * are shown with a mark, and no change may rest on them. */
+    bool offsets_unconfirmed;
     int64_t members_read_ms; /* Time of the last successful response, or 0. */
     int64_t offsets_read_ms;
     const char *error; /* Why the members or offsets could not be read, or NULL. */

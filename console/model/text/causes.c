@@ -91,7 +91,7 @@ static const struct {
     [LEADERLESS] = {MODEL_REASON_OUT_OF_SYNC, "waits for a leader", "wait for a leader",
                     "the replicas catch up once their partitions are online"},
     [SLOW_IN_ISR] = {MODEL_REASON_SLOW_FOLLOWER, "is a slow follower", "are slow followers",
-                     "acks=all writes wait for it; check the broker's disk, network and replica "
+                     "writes wait for it; check the broker's disk, network and replica "
                      "fetch settings"},
     [EVACUATED] = {MODEL_REASON_IDLE, "leads no replicated partitions",
                    "lead no replicated partitions",

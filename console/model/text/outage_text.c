@@ -44,7 +44,7 @@ bool outage_report_line(const struct outage_report *r, int index, char out[TEXT_
     if (index == VERDICT) {
         add_verdict(r, out);
     } else if (index == PARTITIONS) {
-        text_add(out, "Partitions: %s offline, %s unable to accept acks=all writes",
+        text_add(out, "Partitions: %s offline, %s unable to accept writes",
                  TEXT_COUNT(r->impact.offline), TEXT_COUNT(r->impact.unwritable));
         if (r->impact.unclean > 0) {
             text_add(out, ", %s with an unclean election", TEXT_COUNT(r->impact.unclean));

@@ -320,7 +320,8 @@ void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX])
     }
     struct cell lag = {0};
     cell_value(&lag, UNIT_COUNT, totals_group_lag(g));
-    text_add(out, ", lag %s", text_group_digits(lag.text));
+    text_add(out, ", lag %s%s", text_group_digits(lag.text),
+             g->offsets_unconfirmed ? " (unconfirmed)" : "");
     text_add(out, "%s%s", g->muted ? ", muted" : "",
              g->connector == NULL ? "" : TEXT_FORMAT(", connector %s", g->connector));
     if (g->commit_interval_ms >= 1000) {
@@ -343,7 +344,7 @@ void group_detail_topic_status(struct cell *c, const struct model *m,
     if (p->is_unsubscribed) {
         cell_styled(c, STYLE_DIM, "not subscribed");
     } else if (p->keeps_up && g->member_count > 0 && g->progress > MODEL_KEEPS_UP &&
-               g->obstacle == NULL && p->lag.stale_ms == 0) {
+               g->obstacle == NULL && p->lag.stale_ms == 0 && !g->offsets_unconfirmed) {
         cell_text(c, "ok in this topic");
     } else {
         struct column status = view_column(&view_groups, "status", 0);
@@ -365,6 +366,11 @@ void group_detail_head(const struct view *v, struct view_head *h)
         group_detail_summarize(g, view_head_line(h, STYLE_NORMAL));
     }
     view_head_text(h, STYLE_WARNING, g->error);
+    if (g->offsets_unconfirmed) {
+        HEAD_LINE(h, STYLE_WARNING,
+                  "offsets are unconfirmed: coordinator %d may have been replaced",
+                  (int)g->coordinator);
+    }
     if (v->ops->group_offset == NULL && v->ops->rows == OBJECT_NONE &&
         !group_type_of(g)->has_topology) {
         view_head_text(h, STYLE_NORMAL, "only a streams group has tasks and a topology");

@@ -32,6 +32,19 @@ static void progress_value(const struct row *row, struct cell *c)
                                                               : STYLE_NORMAL;
 }
 
+/* The mark comes first, because the rest of the status is judged from the same offsets. */
+static void status_value(const struct row *row, struct cell *c)
+{
+    const struct model_group *g = row->item;
+    progress_value(row, c);
+    if (g->offsets_unconfirmed) {
+        bool has_status = model_group_status(row->owner, g, TEXT_BUFFER) != NULL;
+        cell_styled(c, STYLE_WARNING,
+                    has_status ? TEXT_FORMAT("unconfirmed: %s", c->text) : "unconfirmed");
+        c->brief_bytes = strlen("unconfirmed");
+    }
+}
+
 DEFINE_STYLE(style_name, struct model_group,
              it->muted || group_is_idle(it) ? STYLE_DIM : STYLE_NORMAL)
 
@@ -49,7 +62,7 @@ static const struct column columns[] = {
     {FIELD(group, "lag_ms"), 6, 0, TEXT_RIGHT, 2},
     {FIELD(group, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
     {FIELD(group, "eta_ms"), 4, 0, TEXT_RIGHT, 5},
-    {"status", 12, 48, TEXT_LEFT, 1, .value = progress_value},
+    {"status", 12, 48, TEXT_LEFT, 1, .value = status_value},
 };
 enum { TYPE_COLUMN = 2 };
 
@@ -81,6 +94,7 @@ DEFINE_ROW_TEST(has_problem, struct model_group,
                 !it->muted && !group_is_idle(it) &&
                     (group_diagnosis_is_problem(it) || it->progress > MODEL_KEEPS_UP ||
                      it->error != NULL || it->members_behind > 0 || it->in_outage ||
+                     it->offsets_unconfirmed ||
                      (it->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(it) > 0)))
 
 static const struct model_offset *group_offset(UNUSED const struct view *v, const struct row *row)

@@ -209,6 +209,10 @@ static bool raise_on_partition(struct model *m, enum model_reason_id id)
         m->topics->internal = true;
         p->replica_count = 2;
         return true;
+    case MODEL_REASON_ACKS_ONE_AT_RISK:
+        m->topics->min_insync = p->replica_count;
+        m->topics->acks_one_read_ms = m->taken_ms;
+        return true;
     case MODEL_REASON_UNSAFE_CLEANUP:
         m->topics->name = "__consumer_offsets";
         m->topics->internal = true;

@@ -8,6 +8,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_delete.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "common/wire/statistics.h"
 #include "common/wire/messages/sync_group.h"
 
 static const int32_t local_only[] = {LOCAL_BROKER};
@@ -306,6 +307,8 @@ int64_t fetch_offset(struct fixture *f, const char *group, const char *topic, bo
     struct offset_fetch_request *r = request_of(a);
     int32_t partition = 0;
     r->require_stable = stable;
+    /* The fixture has no follower to ask. tests/broker/test_stable_reads.c covers that step. */
+    r->confirmation = OFFSET_CONFIRMATION_SKIPPED;
     r->groups.count = 1;
     r->groups.items = arena_array(&a->arena, 1, sizeof *r->groups.items);
     r->groups.items[0].group_id = copied(a, group);

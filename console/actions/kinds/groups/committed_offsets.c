@@ -3,6 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_delete.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/admin_request.h"
 #include "console/cluster/admin_client.h"
 
@@ -16,6 +17,14 @@ int64_t committed_offsets_find(const struct model_group *g, const char *topic, i
     const struct model_offset *o =
         g == NULL ? NULL : model_find_offset(g, g->offset_count, topic, partition);
     return o == NULL || !model_known(o->committed) ? MODEL_NONE : o->committed;
+}
+
+void committed_offsets_await_confirmation(struct action_plan *plan, const struct model_group *g)
+{
+    PLAN_WAIT(plan,
+              "The offsets of group %.200s are unconfirmed. Waiting until its coordinator, broker "
+              "%d, reaches its followers.",
+              TEXT_SAFE(g->group), (int)g->coordinator);
 }
 
 bool committed_offsets_sets(const struct action_row *row)

@@ -11,6 +11,10 @@ struct model_group;
 /* Returns the group's offset in the snapshot, or MODEL_NONE. `g` may be NULL. */
 int64_t committed_offsets_find(const struct model_group *g, const char *topic, int32_t partition);
 
+/* Makes the plan wait, because the group's offsets are unconfirmed. A shift by -10 from a replaced
+ * coordinator's offset 100 would commit 90, although the group is at 200. */
+void committed_offsets_await_confirmation(struct action_plan *plan, const struct model_group *g);
+
 /* These select the rows that set an offset, and those that delete one. */
 bool committed_offsets_sets(const struct action_row *row);
 bool committed_offsets_deletes(const struct action_row *row);

@@ -4,6 +4,7 @@
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/bulk_delete.h"
+#include "console/actions/kinds/groups/committed_offsets.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/base/advice.h"
 #include "console/model/snapshot/groups/group_type.h"
@@ -42,7 +43,9 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     PLAN_DETAIL(plan, "state", "%s, %d member%s", TEXT_SAFE(text_or(g->state, "unknown")),
                 g->member_count, text_plural(g->member_count));
     PLAN_DETAIL(plan, "with", "%s", before);
-    if (g->members_state == MODEL_UNREAD) {
+    if (g->offsets_unconfirmed) {
+        committed_offsets_await_confirmation(plan, g);
+    } else if (g->members_state == MODEL_UNREAD) {
         PLAN_WAIT(plan, "Waiting for the members of the group.");
     } else if (g->members_state != MODEL_READ) {
         text_add(plan->notice, "Cannot delete the group: failed to read its members%s%s.",

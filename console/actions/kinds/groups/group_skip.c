@@ -99,6 +99,8 @@ static bool check_group(struct action_plan *plan, const struct action_spec *spec
                  "Cannot skip: a share group has no committed offset to move, and passes over a "
                  "record by itself at its delivery limit. To keep such records, set the group's "
                  "errors.deadletterqueue.topic.name.");
+    } else if (g->offsets_unconfirmed) {
+        committed_offsets_await_confirmation(plan, g);
     } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         PLAN_WAIT(plan, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {

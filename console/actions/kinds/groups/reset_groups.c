@@ -107,7 +107,12 @@ static bool plan_group(struct action_plan *plan, struct action *one, const struc
     FOR_EACH(o, one->plan.omissions, one->plan.omission_count) {
         action_leave_out(plan, o->name, o->partition, "in group %s, %s", name, o->reason);
     }
-    plan->pending |= one->plan.pending;
+    if (one->plan.pending && !plan->pending) {
+        PLAN_WAIT(plan, "%s",
+                  g != NULL && g->offsets_unconfirmed
+                      ? one->plan.notice
+                      : "Waiting for the groups' members and offsets.");
+    }
     bool is_included = one->plan.possible || one->plan.already_applied;
     bool is_unaffected =
         exists && one->plan.row_count == 0 && (g == NULL || g->offsets_state == MODEL_READ);
@@ -168,7 +173,6 @@ static bool plan_resets(struct action_plan *plan, const struct action_spec *spec
                        shown != NULL && at < shown->count ? &shown->items[at].plan : NULL);
     }
     if (plan->pending) {
-        text_add(plan->notice, "Waiting for the groups' members and offsets.");
         return true;
     }
     merge_rows(plan, resets, m);

@@ -458,6 +458,8 @@ static void validate(const struct planner *pl)
     if ((reset->is_share || pl->spec->undo) && reset->is_share != pl->type->has_share_state) {
         text_add(notice, "Cannot reset: this id %s a %s group.",
                  pl->spec->undo ? "now belongs to" : "already belongs to", pl->type->name);
+    } else if (g->offsets_unconfirmed) {
+        committed_offsets_await_confirmation(plan, g);
     } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         PLAN_WAIT(plan, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {

@@ -23,6 +23,7 @@ struct field_table broker_status_fields = TABLE(
     {2, AT(waiting_ms), FIELD_QUANTITY},
     {3, AT(read_ms), FIELD_TIME},
     {4, AT(version), FIELD_TEXT, PUBLIC},
+    {0, AT(commits_acks_one), FIELD_FLAG},
     {43, AT(has_only_kafka_apis), FIELD_FLAG},
     {44, AT(metadata_version), FIELD_BOUNDED, .max = INT16_MAX},
     {5, AT(started_ms), FIELD_TIME},

@@ -362,6 +362,7 @@ GETTER(get_offset_lag,
        value_sampled_at(lag_in_offsets(at->parent, it), m, PARENT(model_group)->offsets_read_ms))
 GETTER(get_offset_unread, totals_unread_records(it))
 GETTER(get_offset_progress, progress_name(it->progress))
+GETTER(get_offset_unconfirmed, PARENT(model_group)->offsets_unconfirmed)
 GETTER(get_offset_below_log_start, model_below_log_start(it))
 GETTER(get_offset_at_marker, model_at_marker(at->parent, it))
 GETTER(get_offset_at_open_transaction, model_at_open_transaction(it))
@@ -410,6 +411,8 @@ struct field_table offset_fields = TABLE(
         "True if a mirror has committed the offset, and the topic is still a mirror topic")},
     {19, AT(deliveries), FIELD_OPTIONAL, .of = &deliveries_fields, JSON("deliveries", OBJECT,
         "Share groups only: what became of the delivered records; `null` on Apache Kafka")},
+    {DERIVED(get_offset_unconfirmed), JSON("unconfirmed", FLAG,
+        "The group's `offsets_unconfirmed`")},
     {DERIVED(get_offset_redelivered), COLUMN("redelivered", COUNT, "redelivered")},
     {DERIVED(get_offset_expired), COLUMN("expired", COUNT, "expired")},
     {DERIVED(get_offset_rejected), COLUMN("rejected", COUNT, "rejected")},
@@ -510,6 +513,8 @@ struct field_table group_fields = TABLE(
         OUTPUT("lag_ms", ESTIMATE, "behind", "The largest `lag_ms` of its partitions")},
     {18, AT(eta_ms), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_eta,
         OUTPUT("eta_ms", ESTIMATE, "ETA", "The time until it has caught up")},
+    {31, AT(offsets_unconfirmed), FIELD_FLAG, JSON("offsets_unconfirmed", FLAG,
+        "True if the offsets and the lag [may be outdated](consumer-lag.md#unconfirmed-offsets)")},
     {9, AT(members_state), FIELD_BOUNDED, .max = MODEL_UNAUTHORIZED},
     {10, AT(offsets_state), FIELD_BOUNDED, .max = MODEL_UNAUTHORIZED},
     {11, AT(members_read_ms), FIELD_TIME},
@@ -523,6 +528,7 @@ struct field_table group_fields = TABLE(
     {0, AT(backlog), FIELD_NUMBER, MODEL_UNKNOWN},
     {0, AT(recent_lags), FIELD_STRUCT, .of = &sparkline_fields},
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
+    {0, AT(offsets_partition), FIELD_NUMBER},
     {0, AT(membership_version), FIELD_NUMBER},
     {0, AT(members_changed), FIELD_FLAG},
     {0, AT(unassigned_records), FIELD_NUMBER},
