@@ -187,6 +187,8 @@ static void fill_result(struct produce_part *part)
     if (!is_from_former_leader(part->produce->request)) { /* That broker has counted the batch. */
         request_metrics_produced(part->produce->request, &part->topic_id, out->error_code);
         count_for_client(part);
+        acks_one_topics_note_write(part->produce->request, &part->topic_id, part->in->index,
+                                   out->error_code);
     }
 }
 

@@ -133,7 +133,7 @@ def test_min_isr_and_rebuild_with_a_dead_broker(topic):
     topic.kill(4)
     topic.nodes.wait_in_sync(topic.name, 2, 2)
     raised = topic.run('topic alter TOPIC min.insync.replicas=3 --confirm TOPIC')
-    assert raised['plan']['remaining'] == '2 of 3 in sync at worst (%s-0), min ISR 3: acks=all writes will fail' % topic.name
+    assert raised['plan']['remaining'] == '2 of 3 in sync at worst (%s-0), min ISR 3: writes will fail' % topic.name
     with topic.nodes.broker(1).connect() as connection:
         topic.nodes.until('NOT_ENOUGH_REPLICAS', lambda: connection.produce(topic.name, {0: batch_of([b'x'])})[0][0] == 19)
     topic.await_goal('rebuild', 'waiting')

@@ -18,11 +18,11 @@ struct tally {
     int unsized_replicas; /* Those of them whose size is unknown. */
     int64_t deleted_bytes;
     int reduced_partitions;   /* Their replication factor falls. */
-    int stalled_partitions;   /* They reject acks=all writes until their new replicas catch up. */
+    int stalled_partitions;   /* They reject writes until their new replicas catch up. */
     struct remainder weakest; /* Its `partition` is NULL if the plan affects none. */
 };
 
-/* Returns how many in-sync copies may fail before acks=all writes do. Kafka caps the minimum at the
+/* Returns how many in-sync copies may fail before writes do. Kafka caps the minimum at the
  * number of replicas (Partition.effectiveMinIsr). */
 static int64_t count_spare_replicas(struct remainder r)
 {
@@ -149,9 +149,9 @@ static void describe_remainder(struct action_plan *plan, struct remainder r)
              "%d of %d in sync at worst (%s-%d), min ISR %s%s", r.in_sync, r.copies,
              TEXT_SAFE(r.partition->topic->name), (int)r.partition->partition,
              model_known(r.min_isr) ? TEXT_NUMBER(r.min_isr) : "unknown",
-             spare < 0       ? ": acks=all writes will fail"
+             spare < 0       ? ": writes will fail"
              : r.copies == 1 ? ": losing the broker loses the data"
-             : spare == 0    ? ": acks=all writes will fail whenever one replica is down"
+             : spare == 0    ? ": writes will fail whenever one replica is down"
                              : "");
     consequences_add_figure(plan, "remaining_copies", r.copies);
     consequences_add_figure(plan, "remaining_in_sync", r.in_sync);
@@ -231,7 +231,7 @@ void replica_loss_review(struct action_plan *plan, const struct action_spec *spe
     }
     if (tally.stalled_partitions > 0) {
         text_add(consequences_add_line(plan, "writes"),
-                 "%d partition%s will reject acks=all writes until the new replicas catch up, "
+                 "%d partition%s will reject writes until the new replicas catch up, "
                  "because min.insync.replicas exceeds the current replica count",
                  tally.stalled_partitions, text_plural(tally.stalled_partitions));
     }

@@ -272,7 +272,7 @@ static bool is_barnabasd_config(const char *key)
         "network.threads.min.load.percent remote.log.reader.cache.bytes "
         "deleted.topic.retention.ms remote.backup.interval.ms "
         "remote.backup.history.ms remote.backup.target.ms "
-        "metrics.detail remote.log.scrubber.interval.ms "
+        "log.acks.one.early.response metrics.detail remote.log.scrubber.interval.ms "
         "remote.log.scrubber.read.max.bytes.per.day "
         "remote.backup.election.timeout.ms "
         "self.healing.disk.mode self.healing.disk.threshold.percent "
@@ -291,6 +291,7 @@ const struct model_setting *alter_configs_find_topic_setting(const struct model_
                                                              const char *key)
 {
     static const struct model_setting unlisted[] = {
+        {.name = "acks.one.early.response", .source = "default"},
         {.name = "deleted.topic.retention.ms", .source = "default"},
         {.name = "remote.backup.history.ms", .source = "default"},
         {.name = "remote.backup.target.ms", .source = "default"}};

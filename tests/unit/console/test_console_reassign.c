@@ -189,7 +189,7 @@ static void test_preview(void **state)
     action_free(&a);
     a = opened((struct cluster_state){.leader = 2, .replicas = {2}, .min_insync = 2}, "3");
     assert_true(
-        panel_contains(&a, "1 partition will reject acks=all writes until the new replicas"));
+        panel_contains(&a, "1 partition will reject writes until the new replicas"));
     action_free(&a);
     struct cluster_state offline = defaults;
     offline.leader = MODEL_NO_BROKER;

@@ -163,7 +163,7 @@ static void test_expected_under_min_isr_does_not_stop(void **state)
     }
     preview(&action_drain, "1");
     assert_true(panel_contains(&action,
-                               "12 partitions will reject acks=all writes until the new replicas"));
+                               "12 partitions will reject writes until the new replicas"));
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
