@@ -7,6 +7,7 @@
 #include "broker/coordinator/runtime/coordinator.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/delete_groups.h"
+#include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/join_group.h"
@@ -243,6 +244,21 @@ static void test_handover_and_commits(void **state)
     create_topic(f, "__transaction_state", 1);
     assert_int_equal(commit_in_transaction(f, 5, 2, 0), KAFKA_NONE);
     assert_int_equal(commit_in_transaction(f, 5, 2, 2), KAFKA_ILLEGAL_GENERATION);
+    group_fixture_free(f);
+}
+
+static void test_recreated_source_topic_starts_at_its_beginning(void **state)
+{
+    (void)state;
+    struct group_fixture *f = start(NULL);
+    assert_int_equal(send_request(f, join_of(f, "a"))->error_code, KAFKA_NONE);
+    assert_int_equal(fetch_offset(f, NULL, -1), -1);
+    struct wire_str name = wire_str("orders");
+    call(f, WIRE_DELETE_TOPICS, 5,
+         &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 5000});
+    f->orders = create_topic(f, "orders", 4);
+    reload(f);
+    assert_int_equal(fetch_offset(f, NULL, -1), 0);
     group_fixture_free(f);
 }
 
@@ -828,6 +844,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_initial_delay),
         cmocka_unit_test(test_handover_and_commits),
+        cmocka_unit_test(test_recreated_source_topic_starts_at_its_beginning),
         cmocka_unit_test(test_expiry),
         cmocka_unit_test(test_internal_topics),
         cmocka_unit_test(test_copartitioning),

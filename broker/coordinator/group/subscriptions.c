@@ -2,9 +2,15 @@
 
 #include "broker/coordinator/group/held_offsets.h"
 
-enum { TOPIC_NAME_MAX_BYTES = 249 };
 /* A group with this many entries gets no further one for a topic that does not exist. */
 enum { MISSING_TOPIC_ENTRIES_MAX = 1000 };
+
+bool subscriptions_is_plausible_name(struct wire_str name)
+{
+    enum { TOPIC_NAME_MAX_BYTES = 249 };
+    return name.size > 0 && name.size <= TOPIC_NAME_MAX_BYTES &&
+           ARRAY_ALL(c, name.data, name.size, *c > ' ' && *c <= '~');
+}
 
 static int64_t birth_ms(const struct image_topic *topic, int32_t partition)
 {
@@ -124,7 +130,7 @@ struct update {
 static bool admit_entry(struct update *update, struct wire_str name, bool exists)
 {
     struct group *group = update->group;
-    if (name.size <= 0 || name.size > TOPIC_NAME_MAX_BYTES ||
+    if (!subscriptions_is_plausible_name(name) ||
         (!exists && update->entry_count >= MISSING_TOPIC_ENTRIES_MAX)) {
         return false;
     }

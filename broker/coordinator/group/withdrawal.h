@@ -20,6 +20,8 @@ struct withdrawal {
     uint64_t serial; /* No other withdrawal has had it. */
     /* In monotonic time. A member that joined on a later connection has no position to give up. */
     int64_t cause_ms;
+    int64_t
+        next_check_ms; /* For a protocol whose `is_released` is too costly for each heartbeat. */
     /* Runs while no member has a partition of `topics`, and may append. After an error, the
      * withdrawal goes on, and this runs again. */
     enum kafka_error (*finish)(struct group *group, const struct string_set *topics);

@@ -5,7 +5,7 @@
  *
  * Invariants:
  * - OffsetFetch never returns -1 for a partition that was born after the group's first assignment.
- * - It never returns a position in a deleted topic.
+ * - A position in a deleted topic is neither acknowledged in a commit nor returned.
  * - Finally, the consumer has every partition, with positions in the current topic. */
 #include "tests/sim/workloads/newborn.h"
 
@@ -427,10 +427,28 @@ static void fetch_offset(struct newborn_workload *w, int32_t partition)
     send_to(call, cluster_coordinator(name));
 }
 
-/* Whatever the outcome, the next heartbeat tells the consumer what to do. */
+/* After an error, the next heartbeat tells the consumer what to do. */
+static void on_committed(struct call *call, const struct client_result *result)
+{
+    struct newborn_workload *w = call->ctx;
+    const struct offset_commit_request *body = call->body;
+    const struct offset_commit_response *response = result->response;
+    const int *settled_number = call->extra;
+    int64_t number = body->topics.items->partitions.items->committed_offset / OFFSETS_PER_TOPIC;
+    w->in_flight = false;
+    if (result->error == ERR_NONE &&
+        response->topics.items->partitions.items->error_code == KAFKA_NONE &&
+        number < *settled_number && !is_excused(w)) {
+        report_violation(&w->actor.simulation->status,
+                         "newborn: a position in topic %" PRId64 " was committed to topic %d", number,
+                         *settled_number);
+    }
+}
+
 static void commit(struct newborn_workload *w, int32_t partition)
 {
-    struct call *call = begin(w, WIRE_OFFSET_COMMIT, 9, on_done);
+    struct call *call = begin(w, WIRE_OFFSET_COMMIT, 9, on_committed);
+    call->extra = arena_dup(&call->arena, &w->settled_number, sizeof w->settled_number);
     struct offset_commit_request *body = call->body;
     body->group_id = wire_str(name);
     body->generation_id_or_member_epoch = w->epoch;

@@ -37,7 +37,13 @@ static void begin(struct group *base)
  * SyncGroup, for which its rebalance timer waits. */
 static bool is_released(const struct group *base)
 {
+    enum { MEMBERS_PER_MS = 50 };
     const struct modern_group *group = base->membership;
+    int64_t now_ms = env_now_ms(group->service->env);
+    if (now_ms < base->withdrawal->next_check_ms) {
+        return false;
+    }
+    base->withdrawal->next_check_ms = now_ms + HASH_COUNT(group->members) / MEMBERS_PER_MS;
     HASH_FOREACH(member, group->members) {
         bool awaits_sync = member->profile.is_classic && member->rebalance.shard != NULL;
         if (member->current.epoch != EPOCH_STATIC_LEAVE &&
