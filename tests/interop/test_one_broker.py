@@ -150,8 +150,8 @@ def test_dump_log_prints_the_same(logs, option):
     theirs = kafka_dump(['--' + option], files, stderr=None)
     ours = subprocess.check_output([BARNABASD, 'dump-log', '--' + option, '--files', ','.join(files)])
     ours = re.sub(rb',"(knownDeletionOffset|nonce|birthMs)":-?\d+', b'', ours)  # Kafka cannot decode these private tagged fields.
-    ours = re.sub(rb'key: {"type":"20000".*', b'payload: Unknown record type 20000 at offset, skipping.', ours)  # Nor a group's subscription.
-    theirs = re.sub(rb'(?<=record type 20000 at offset) \d+', b'', theirs)
+    ours = re.sub(rb'key: {"type":"20000".*', b'', ours)  # Nor can it decode a group's subscription.
+    theirs = re.sub(rb'key: Unknown record type 20000 .*', b'', theirs)
     for our_line, their_line in zip(ours.split(b'\n'), theirs.split(b'\n'), strict=True):
         assert our_line == their_line
 

@@ -440,8 +440,8 @@ static void on_committed(struct call *call, const struct client_result *result)
         response->topics.items->partitions.items->error_code == KAFKA_NONE &&
         number < *settled_number && !is_excused(w)) {
         report_violation(&w->actor.simulation->status,
-                         "newborn: a position in topic %" PRId64 " was committed to topic %d", number,
-                         *settled_number);
+                         "newborn: a position in topic %" PRId64 " was committed to topic %d",
+                         number, *settled_number);
     }
 }
 
