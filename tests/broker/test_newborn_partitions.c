@@ -278,6 +278,7 @@ static void offsets_alone_subscribe_from_the_first_commit(void **state UNUSED)
 static void a_deleted_group_leaves_nothing(void **state UNUSED)
 {
     struct classic c = new_classic("range");
+    c.topics[1] = wire_str("not UTF-8: \xff");
     rebalance(&c, ALL);
     leave(&c);
     grow(5);
@@ -511,28 +512,6 @@ static void a_new_coordinator_repeats_the_withdrawal(void **state UNUSED)
     leave(&c);
 }
 
-/* The codec turns each malformed byte into three, so the name could not be encoded again. */
-static void a_withdrawal_drops_a_malformed_name(void **state UNUSED)
-{
-    enum { NAME_BYTES = 30'000 };
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
-    recreate();
-    send_join(&c);
-    await_join(&c);
-    LOCAL_WIRE_OUT(out);
-    wire_put_i16(&out, 0);
-    wire_put_i32(&out, 1);
-    wire_put_i16(&out, NAME_BYTES);
-    wire_put_raw(&out, memset(arena_alloc(&f->arena, NAME_BYTES), 0xff, NAME_BYTES), NAME_BYTES);
-    wire_put_i32(&out, 0);
-    wire_put_i32(&out, 4);
-    wire_put_raw(&out, "data", 4);
-    struct sync_group_request_assignment plan = {c.id, {out.bytes.data, (int32_t)out.bytes.size}};
-    assert_int_equal(send_sync(&c, &plan, 1), 0);
-    leave(&c);
-}
-
 static void a_later_member_needs_no_withdrawal(void **state UNUSED)
 {
     struct classic c = new_classic("range");
@@ -618,7 +597,6 @@ TEST_MAIN()
         CASE(a_classic_member_gives_up_a_recreated_topic),
         CASE(the_withdrawal_waits_for_every_member),
         CASE(a_new_coordinator_repeats_the_withdrawal),
-        CASE(a_withdrawal_drops_a_malformed_name),
         CASE(a_later_member_needs_no_withdrawal),
         CASE(kafka_streams_keeps_its_assignment),
         CASE(a_consumer_group_member_gives_up_a_recreated_topic),

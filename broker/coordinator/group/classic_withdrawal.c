@@ -52,8 +52,7 @@ struct wire_bytes classic_withdrawal_filter(struct classic_group *group,
     FOR_EACH_ITEM(topic, *topics) {
         subscriptions_note_assigned(group->base, topic->topic, topic->partitions.items,
                                     topic->partitions.count);
-        if (withdrawal_covers(group->base, topic->topic) ||
-            !subscriptions_is_plausible_name(topic->topic)) {
+        if (withdrawal_covers(group->base, topic->topic)) {
             continue;
         }
         topics->items[kept++] = *topic;

@@ -5,7 +5,9 @@
 /* A group with this many entries gets no further one for a topic that does not exist. */
 enum { MISSING_TOPIC_ENTRIES_MAX = 1000 };
 
-bool subscriptions_is_plausible_name(struct wire_str name)
+/* A classic member sends its names as opaque bytes. One that the codec changes would return from
+ * its record as another name, and its tombstone would have another key. */
+static bool is_plausible_name(struct wire_str name)
 {
     enum { TOPIC_NAME_MAX_BYTES = 249 };
     return name.size > 0 && name.size <= TOPIC_NAME_MAX_BYTES &&
@@ -130,8 +132,7 @@ struct update {
 static bool admit_entry(struct update *update, struct wire_str name, bool exists)
 {
     struct group *group = update->group;
-    if (!subscriptions_is_plausible_name(name) ||
-        (!exists && update->entry_count >= MISSING_TOPIC_ENTRIES_MAX)) {
+    if (!is_plausible_name(name) || (!exists && update->entry_count >= MISSING_TOPIC_ENTRIES_MAX)) {
         return false;
     }
     int64_t bytes = update->admitted_bytes + subscription_store_bytes(name);

@@ -19,10 +19,6 @@
  * takes up to five minutes in Java and librdkafka, and ten in Sarama. */
 enum { SUBSCRIPTION_PICK_UP_MS = 600'000 };
 
-/* Returns false for a name that no topic can have. A classic member sends names as opaque bytes,
- * and such a one might not survive being encoded. */
-bool subscriptions_is_plausible_name(struct wire_str name);
-
 /* Returns true if the partition exists and is newborn for `group`, which may be NULL. */
 bool subscriptions_is_newborn(const struct group *group, const struct image_topic *topic,
                               int32_t partition);

@@ -11,8 +11,7 @@ struct embedded_assignment {
     struct consumer_protocol_assignment value;
 };
 
-/* These convert an assignment as it is. The first returns false for malformed bytes. For the
- * second, each name must be one that a topic can have. */
+/* These convert an assignment as it is. The first returns false for malformed bytes. */
 bool embedded_assignment_read(struct wire_bytes bytes, struct arena *arena,
                               struct embedded_assignment *out);
 struct wire_bytes embedded_assignment_write(const struct embedded_assignment *assignment,
