@@ -12,7 +12,7 @@ NOTICE = 'would refuse acks=1 writes during a restart'
 
 
 def create(cluster, topic, replicas, min_isr, acks):
-    cluster.command('topic', 'create', topic, '1', str(replicas), 'min.insync.replicas=%d' % min_isr)
+    cluster.command('topic', 'create', topic, '1', str(replicas), f'min.insync.replicas={min_isr}')
     leader = cluster.wait_in_sync(topic, 1, replicas=replicas)[0]['leader']
     with cluster.broker(leader).connect() as conn:
         assert conn.produce(topic, {0: batch_of([b'click'])}, Acks=acks)[0][0] == 0

@@ -76,7 +76,7 @@ def test_offsets_are_shown_with_a_mark_and_nothing_acts_on_them():
     for options in [], ['--standard-apis']:
         cluster.until('marked offsets', lambda options=options: billing.group(*options) == (2, True))
     for command in ['group', 'list'], ['group', 'describe', 'billing'], ['group', 'check', 'billing', '--sample', '0']:
-        cluster.until('the mark in %s' % command, lambda command=command: 'unconfirmed' in billing.run(*command).stdout)
+        cluster.until(f'the mark in {command}', lambda command=command: 'unconfirmed' in billing.run(*command).stdout)
     (row,) = csv.DictReader(billing.run('group', 'describe', 'billing', '--format', 'csv').stdout.splitlines())
     assert (row['committed'], row['unconfirmed']) == ('2', 'true')
     samples = billing.endpoint.scrape()
@@ -88,7 +88,7 @@ def test_offsets_are_shown_with_a_mark_and_nothing_acts_on_them():
         ['group', 'delete', 'billing', '--confirm', 'billing'],
         ['change', 'undo', 'last'],
     ):
-        cluster.until('a wait in %s' % command, lambda command=command: waits_in_vain(billing, command))
+        cluster.until(f'a wait in {command}', lambda command=command: waits_in_vain(billing, command))
     consumed = billing.run('topic', 'consume', 'orders', '--as-group', 'billing', '--timeout', '2')
     assert (consumed.returncode != 0, consumed.stdout) == (True, '')
     assert 'cannot read the offsets of group billing' in consumed.stderr
