@@ -384,7 +384,7 @@ static const struct option_row rows[] = {
      "refuse to change a partition's number of replicas", OFFSET(copy.keeps_factor)},
     {"preserve-throttles", 0, NULL, "keep the throttles after verify or cancel",
      OFFSET(copy.keeps_throttles)},
-    {"force", 0, NULL, "elect at once, without a handover; records that are not yet replicated are lost",
+    {"force", 0, NULL, "elect at once, without a handover; unreplicated records are lost",
      OFFSET(copy.skips_handover), .at_prompt = true},
     {"no-wait", 0, NULL,
      "hand all the work to the cluster and exit, instead of following it to its end",

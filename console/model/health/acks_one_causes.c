@@ -1,7 +1,6 @@
 /* Names the topics that would refuse their acks=1 writes while one replica is down. Apache Kafka
  * accepts those writes, so their producers may never have met a refusal. */
 #include "console/model/health/condition_causes.h"
-#include "console/model/health/health_conditions.h"
 
 /* The rest of the line is for the count of the other topics. */
 enum { NAMES_MAX_BYTES = 200 };
@@ -48,5 +47,5 @@ void acks_one_describe_cause(const struct model *m, struct model_cause *out)
     text_add(out->what, "topic%s %s%s would refuse acks=1 writes during a restart",
              text_plural(count), names,
              omitted_count > 0 ? TEXT_FORMAT(" and %d more", omitted_count) : "");
-    text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+    text_add(out->symptoms, "min.insync.replicas equals the number of replicas");
 }

@@ -1437,7 +1437,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
     [MODEL_REASON_ACKS_ONE_AT_RISK] = {
         .key = "acks_one_needs_all_replicas", .severity = MODEL_HEALTH_OK,
         .what = "topics that would refuse acks=1 writes during a restart",
-        .cause = "min.insync.replicas equals the number of replicas",
+        .cause = "they receive such writes, and min.insync.replicas equals their replicas",
         .advice = "add a replica or lower the minimum, or set acks.one.early.response=true",
         .view = "topics", .name = "acks=1 at risk",
         .of_topic = has_acks_one_at_risk, .describe = acks_one_describe_cause,

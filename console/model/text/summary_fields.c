@@ -162,7 +162,7 @@ struct field_table broker_fields = TABLE(
     {MEMBER(stop.offline),
         JSON("stop_offline", COUNT, "Partitions that would go offline if the broker stopped now")},
     {DERIVED(get_stop_under_min_isr), JSON("stop_under_min_isr", COUNT,
-        "Further partitions that would reject writes, because their ISR would be below its minimum")},
+        "Further partitions that would reject writes, because they would be under min ISR")},
     {DERIVED(get_stop_no_quorum),
         JSON("stop_no_quorum", FLAG, "True if the metadata quorum would lose its majority")},
     {DERIVED(get_size), OUTPUT("size_bytes", BYTES, "size", "Total size of the broker's logs")},

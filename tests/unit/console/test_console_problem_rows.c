@@ -188,6 +188,15 @@ static bool raise_on_mirror(struct model *m, enum model_reason_id id)
     return true;
 }
 
+static bool raise_by_acks_one(struct model *m, enum model_reason_id id)
+{
+    if (id == MODEL_REASON_ACKS_ONE_AT_RISK) {
+        m->topics->min_insync = m->topics->partitions->replica_count;
+        m->topics->acks_one_read_ms = m->taken_ms;
+    }
+    return id == MODEL_REASON_ACKS_ONE_AT_RISK;
+}
+
 static bool raise_on_partition(struct model *m, enum model_reason_id id)
 {
     struct model_partition *p = m->topics->partitions;
@@ -208,10 +217,6 @@ static bool raise_on_partition(struct model *m, enum model_reason_id id)
     case MODEL_REASON_FEW_REPLICAS:
         m->topics->internal = true;
         p->replica_count = 2;
-        return true;
-    case MODEL_REASON_ACKS_ONE_AT_RISK:
-        m->topics->min_insync = p->replica_count;
-        m->topics->acks_one_read_ms = m->taken_ms;
         return true;
     case MODEL_REASON_UNSAFE_CLEANUP:
         m->topics->name = "__consumer_offsets";
@@ -357,7 +362,7 @@ static void test_every_named_object_is_a_problem_row(UNUSED void **state)
 {
     static bool (*const raise_functions[])(struct model *, enum model_reason_id) = {
         raise_on_broker, raise_on_disk,   raise_on_mirror, raise_on_partition,
-        raise_on_voter,  raise_by_client, raise_by_report};
+        raise_on_voter,  raise_by_client, raise_by_report, raise_by_acks_one};
     /* These lines have only counts, or objects of other kinds. */
     static const enum model_reason_id nameless[] = {
         MODEL_REASON_NO_QUORUM,           MODEL_REASON_OFFLINE,
