@@ -61,9 +61,12 @@ static bool owes_response(const struct conn *conn, const struct request *request
 
 void acks_zero_redirect_advance(struct conn *conn)
 {
-    if (conn->redirect.state == ACKS_ZERO_DRAINING &&
-        LIST_FIND(request, &conn->requests, const struct request, node,
-                  owes_response(conn, request)) == NULL) {
+    if (conn->redirect.state != ACKS_ZERO_DRAINING) {
+        return;
+    }
+    const struct request *unanswered = LIST_FIND(request, &conn->requests, const struct request,
+                                                 node, owes_response(conn, request));
+    if (unanswered == NULL) {
         conn->redirect.state = ACKS_ZERO_HALF_CLOSED;
         env_half_close(conn->server->env, conn->id);
     }

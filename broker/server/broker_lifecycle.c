@@ -232,6 +232,19 @@ static void on_shutdown_timeout(struct env_timer *timer)
                             LOGGER_WARN, "timed out waiting for the controller");
 }
 
+/* This wait needs no further response, because the controller may stop in the meantime. */
+static void stop_after_forwarding(struct env_timer *timer)
+{
+    struct broker *broker = CONTAINER_OF(timer, struct broker, registration.shutdown_timer);
+    if (produce_forwarding_delays_shutdown(broker->api.produce_forwarding)) {
+        timer->fire = stop_after_forwarding;
+        env_timer_after(broker->env, timer, SHUTDOWN_RETRY_MS);
+    } else {
+        end_controlled_shutdown(broker, LOGGER_INFO,
+                                "partition leaderships have moved to other brokers");
+    }
+}
+
 static void wait_for_controller(struct broker *broker)
 {
     struct registration *self = &broker->registration;
@@ -301,20 +314,15 @@ static bool reports_final_uploads(const struct broker *broker)
     return broker->has_all_replicas && final_upload_report_is_due(broker->image);
 }
 
-/* A request that a handover holds may also have records that were appended. */
-static bool has_unfinished_writes(const struct broker *broker)
-{
-    return replicas_are_handing_over(broker->replicas) ||
-           produce_forwarding_delays_shutdown(broker->api.produce_forwarding);
-}
-
 static void on_heartbeat(void *ctx, const void *body)
 {
     struct broker *broker = ctx;
     struct registration *self = &broker->registration;
     const struct broker_heartbeat_response *response = body;
     enum kafka_error error = response->error_code;
-    bool should_shut_down = response->should_shut_down && !has_unfinished_writes(broker);
+    /* A request that a handover holds may also have records that were appended. */
+    bool should_shut_down =
+        response->should_shut_down && !replicas_are_handing_over(broker->replicas);
     bool fenced = response->is_fenced;
     lease_on_heartbeat(broker->tier, self->request.call.request, response, self->heartbeat_ms);
     if (error == KAFKA_NONE) {
@@ -352,8 +360,8 @@ static void on_heartbeat(void *ctx, const void *body)
         failure_detector_on_heartbeat(broker, self->heartbeat_ms);
     }
     if (self->shutting_down && should_shut_down && !is_controller_needed(broker)) {
-        end_controlled_shutdown(broker, LOGGER_INFO,
-                                "partition leaderships have moved to other brokers");
+        arm_timer(broker, SHUTDOWN_RETRY_MS);
+        stop_after_forwarding(&self->shutdown_timer);
     } else if (self->shutting_down) {
         wait_for_controller(broker);
         arm_timer(broker, SHUTDOWN_RETRY_MS);

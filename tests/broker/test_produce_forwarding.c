@@ -443,6 +443,21 @@ static void test_a_shutdown_waits_only_while_writes_arrive(void **state UNUSED)
     assert_in_range(shutdown_ms(9900), PRODUCE_FORWARDING_MS, PRODUCE_FORWARDING_MS + 500);
 }
 
+static void test_a_shutdown_forwards_without_a_controller(void **state UNUSED)
+{
+    struct move m = start();
+    write_records(&m, 1, 10);
+    broker_stop(server(&m, m.old)->broker);
+    write_records(&m, 5, 100);
+    brokers_kill(m.t, m.third);
+    sim_block_port(server(&m, m.old)->node, server(&m, m.next)->node, CONTROLLER_PORT);
+    write_records(&m, 70, 100);
+    assert_false(server(&m, m.old)->stopped);
+    assert_true(sim_run_until(m.t->sim, has_stopped, server(&m, m.old), 2000, 0));
+    assert_int_equal(log_end(replica_log(brokers_replica(m.t, m.next, "t"))), m.sent);
+    finish(&m);
+}
+
 /* A producer that writes rarely may miss the whole restart. */
 static void test_a_restarted_broker_forwards(void **state UNUSED)
 {
@@ -546,6 +561,7 @@ TEST_MAIN()
         cmocka_unit_test(test_forwarded_batches_need_no_minimum_isr),
         cmocka_unit_test(test_an_unreachable_leader_takes_bounded_memory_and_time),
         cmocka_unit_test(test_a_shutdown_waits_only_while_writes_arrive),
+        cmocka_unit_test(test_a_shutdown_forwards_without_a_controller),
         cmocka_unit_test(test_a_restarted_broker_forwards),
         cmocka_unit_test(test_the_rights_of_the_client_apply),
         cmocka_unit_test(test_the_quota_of_the_client_applies),
