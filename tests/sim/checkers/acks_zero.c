@@ -21,9 +21,9 @@
 enum { FORWARDING_MS = 10000, FORWARDING_MIN_US = 9000000 };
 
 #define WRAPPED(name) __typeof__(name) __real_##name, __wrap_##name
-WRAPPED(log_append_for_client);    /* NOLINT(bugprone-reserved-identifier): the linker's names */
-WRAPPED(request_close_connection); /* NOLINT(bugprone-reserved-identifier) */
-WRAPPED(rpc_send);                 /* NOLINT(bugprone-reserved-identifier) */
+WRAPPED(log_append_for_client);
+WRAPPED(request_close_connection);
+WRAPPED(rpc_send);
 
 /* A batch has this producer epoch, and its index in self.batches as its sequence number. Without a
  * producer id brokers ignore both, and keep them even if they recompress the batch. */

@@ -11,6 +11,7 @@
 
 enum { CLIENT_PORT = 9092, VERSION = 9, READING_PERCENT = 25 };
 enum { REFRESH_MAX_MS = 6000, BUSY_GAP_MS = 40, IDLE_GAP_MS = 300 };
+enum { RESET_PERCENT = 3, RESET_DELAY_MAX_US = 3000 };
 
 struct acks_zero_producer {
     struct actor actor;
@@ -19,6 +20,7 @@ struct acks_zero_producer {
     int64_t refresh_ms;
     env_conn conn;
     bool is_open;
+    const struct server *reset_ends[2]; /* Of the latest maybe_lose_response(). */
 };
 
 static void on_frame(void *ctx, env_conn conn UNUSED, struct buf *frame)
@@ -71,6 +73,25 @@ static void send_batch(struct acks_zero_producer *self)
     wire_out_free(&out);
 }
 
+static void reset_forwarding_link(void *ctx)
+{
+    const struct acks_zero_producer *self = ctx;
+    sim_reset(self->reset_ends[0]->node, self->reset_ends[1]->node);
+}
+
+/* Aims a reset at the moment between a forwarded batch's append and its response. */
+static void maybe_lose_response(struct acks_zero_producer *self, const struct server *leader)
+{
+    struct simulation *run = self->actor.simulation;
+    if (run->favors_handovers && leader != NULL && leader != self->leader &&
+        random_chance(run, RESET_PERCENT)) {
+        self->reset_ends[0] = self->leader;
+        self->reset_ends[1] = leader;
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, RESET_DELAY_MAX_US),
+               reset_forwarding_link, self);
+    }
+}
+
 static void step(struct actor *actor)
 {
     struct acks_zero_producer *self = CONTAINER_OF(actor, struct acks_zero_producer, actor);
@@ -95,6 +116,7 @@ static void step(struct actor *actor)
     }
     if (self->leader != NULL) {
         send_batch(self);
+        maybe_lose_response(self, leader);
     }
     bool is_changing =
         partition != NULL && (leader != self->leader || partition->handover != HANDOVER_NONE);
