@@ -49,9 +49,9 @@ class Producer:
     """Writes the numbers from 0 to the topic that has its library's name, until `stopping` is set."""
 
     def __init__(self, cluster, library):
-        self.cluster, self.topic, self.sent = cluster, library, 0
+        self.cluster, self.topic, self.sent, self.is_idle = cluster, library, 0, False
         self.allowed_loss = ALLOWED_LOSS.get(library, 0)
-        self.errors = tempfile.TemporaryFile('w+')
+        self.errors = tempfile.TemporaryFile('w+')  # noqa: SIM115
         command = [*command_of(library), cluster.bootstrap, library, *cluster.client_settings]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=self.errors, bufsize=0)
         self.stopping = threading.Event()
@@ -62,8 +62,9 @@ class Producer:
     def feed(self):
         with self.process.stdin as lines:
             while not self.stopping.wait(TICK_S):
-                lines.write(b''.join(b'%d\n' % number for number in range(self.sent, self.sent + RECORDS_PER_TICK)))
-                self.sent += RECORDS_PER_TICK
+                count = 0 if self.is_idle else RECORDS_PER_TICK
+                lines.write(b''.join(b'%d\n' % number for number in range(self.sent, self.sent + count)))
+                self.sent += count
 
     def stored(self):
         return collections.Counter(map(int, self.cluster.kcat('-C', '-e', '-q', '-t', self.topic).split()))
@@ -148,6 +149,21 @@ def test_every_planned_change():
         change(cluster, libraries)
         time.sleep(2)
     expect_no_harm(producers)
+
+
+def test_idle_writer_misses_a_stop():
+    """The broker does not wait for it. After an ordinary close, its next write would succeed and be lost."""
+    cluster = Cluster(3).start()
+    (producer,) = start_producers(cluster, ['kafka-go'])
+    for broker in cluster.brokers:
+        producer.is_idle = True
+        time.sleep(3)
+        broker.stop()
+        producer.is_idle = False
+        producer.wait_writing()
+        broker.start()
+        cluster.wait_in_sync('kafka-go', PARTITIONS)
+    expect_no_harm([producer])
 
 
 @pytest.mark.long
