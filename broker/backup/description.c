@@ -13,7 +13,6 @@
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
-#include "broker/metadata/replication_defaults.h"
 #include "common/wire/messages/backup_description.h"
 
 /* A restore issues producer ids above the description's highest one. The log may have ids that the
@@ -822,24 +821,6 @@ static void describe_segment(const struct tiered_partition *partition,
     }
 }
 
-/* A default minimum ISR is left out. A restored topic gets the one that suits its own replicas. */
-static void copy_overrides(const struct image *image, const struct image_topic *topic,
-                           struct arena *arena, struct backup_partition *out)
-{
-    const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
-    bool has_default_min_isr = replication_defaults_has_min_isr(image, topic);
-    ITEMS_RESERVE(arena, out->configs, configs != NULL ? configs->count : 0);
-    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
-        const struct image_config *config = &configs->items[i];
-        if (!has_default_min_isr || strcmp(config->key, MIN_ISR_CONFIG) != 0) {
-            out->configs.items[out->configs.count].name =
-                wire_str(arena_strdup(arena, config->key));
-            out->configs.items[out->configs.count++].value =
-                wire_str(arena_strdup(arena, config->value));
-        }
-    }
-}
-
 static void describe_partition(struct description_task *task)
 {
     const struct tiered_partition *partition = task->description->partition;
@@ -847,6 +828,7 @@ static void describe_partition(struct description_task *task)
     const struct image *image = partition->tier->config.image;
     const struct image_topic *topic = image_topic_by_id(image, &partition->key.topic_id);
     const struct image_partition *state = topic->partitions[partition->key.partition];
+    const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
     int64_t last_id = image_next_producer_id(image) - 1;
     struct metadata_stamp stamp = divergence_own_stamp(partition->tier);
     struct arena *arena = &task->arena;
@@ -877,7 +859,11 @@ static void describe_partition(struct description_task *task)
         .mapped_offset = task->chain.mapped_offset,
         .clean_offset = task->chain.clean_offset,
         .max_producer_id = MAX(last_id, MIN(open->max_producer_id, last_id + PRODUCER_ID_MARGIN))};
-    copy_overrides(image, topic, arena, out);
+    ITEMS_NEW(arena, out->configs, configs != NULL ? configs->count : 0);
+    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+        out->configs.items[i].name = wire_str(arena_strdup(arena, configs->items[i].key));
+        out->configs.items[i].value = wire_str(arena_strdup(arena, configs->items[i].value));
+    }
     struct backup_settings settings = backup_settings_copy(partition->tier->config.settings, arena);
     backup_settings_save_partition(&settings, out, arena);
     if (task->chain.count > 0 && open->count > 0) {
