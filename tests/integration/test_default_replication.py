@@ -21,7 +21,7 @@ DEFAULT = -1
 
 
 def min_isr_of(node, topic):
-    resource = dict(ResourceType=TOPIC_RESOURCE, ResourceName=topic, ConfigurationKeys=['min.insync.replicas'])
+    resource = {'ResourceType': TOPIC_RESOURCE, 'ResourceName': topic, 'ConfigurationKeys': ['min.insync.replicas']}
     with node.connect() as conn:
         configs = conn.call('DescribeConfigs', 2, Resources=[resource])['Results'][0]['Configs']
     return int(configs[0]['Value']) if configs else None
