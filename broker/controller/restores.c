@@ -120,6 +120,12 @@ static void put_new_partitions(const struct restore_update *update, const restor
     }
 }
 
+/* A topic that gets too few replicas only for lack of brokers grows with the cluster. */
+static bool may_grow(int32_t source_factor, int32_t factor)
+{
+    return factor < DEFAULT_REPLICATION_FACTOR && source_factor >= DEFAULT_REPLICATION_FACTOR;
+}
+
 static enum kafka_error begin_restore(struct restore_update *update, restored_topic *row)
 {
     const struct update_restore_request *request = update->call->request;
@@ -151,9 +157,7 @@ static enum kafka_error begin_restore(struct restore_update *update, restored_to
     response->replication_factor = (int16_t)MIN(request->replication_factor, brokers);
     struct create_topics_request_topic wanted = {
         row->name, row->partition_count, .replication_factor = response->replication_factor,
-        /* A topic that gets too few replicas only for lack of brokers grows with the cluster. */
-        .has_default_factor = response->replication_factor < DEFAULT_REPLICATION_FACTOR &&
-                              request->replication_factor >= DEFAULT_REPLICATION_FACTOR};
+        .has_default_factor = may_grow(request->replication_factor, response->replication_factor)};
     ITEMS_RESERVE(arena, wanted.configs, request->configs.count);
     FOR_EACH_ITEM(config, request->configs) {
         /* The restored log may end with a marker that the mirror's source does not have. */

@@ -313,11 +313,6 @@ static void check_request(struct alteration *self)
     } else if (request->operation == HEALING_START && self->healing->state == HEALING_UNSUPPORTED) {
         REFUSE(self, UNSUPPORTED_VERSION, "self-healing is off, because %s",
                self->healing->state_reason.text);
-    } else if (request->operation == HEALING_START && request->trigger == HEALING_GROW &&
-               self->healing->previous_node_id >= 0) {
-        REFUSE(self, UNSUPPORTED_VERSION,
-               "self-healing adds no replicas while node %" PRId32 " runs 0.13.0; upgrade it",
-               self->healing->previous_node_id);
     }
     for (int32_t i = 0; i < self->brokers.count && !is_refused(self); i++) {
         int32_t id = self->brokers.ids[i];
@@ -329,6 +324,16 @@ static void check_request(struct alteration *self)
         } else if (ids_index_of(self->brokers, id) < i) {
             REFUSE(self, INVALID_REQUEST, "the request names broker %" PRId32 " twice", id);
         }
+    }
+}
+
+static void check_growth(struct alteration *self)
+{
+    if (!is_refused(self) && self->request->operation == HEALING_START &&
+        self->request->trigger == HEALING_GROW && self->healing->previous_node_id >= 0) {
+        REFUSE(self, UNSUPPORTED_VERSION,
+               "self-healing adds no replicas while node %" PRId32 " runs 0.13.0; upgrade it",
+               self->healing->previous_node_id);
     }
 }
 
@@ -360,6 +365,7 @@ void alter_self_healing_handle(struct controller *controller, struct api_call *c
                               .records = records};
     healing_observe(self.healing);
     check_request(&self);
+    check_growth(&self);
     for (int32_t i = 0; i < MAX(self.brokers.count, 1) && !is_refused(&self); i++) {
         operations[request->operation].apply(&self, self.brokers.count > 0 ? self.brokers.ids[i]
                                                                            : NO_BROKER);
