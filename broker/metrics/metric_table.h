@@ -515,7 +515,8 @@ enum metric_readers { METRIC_FOR_SCRAPE, METRIC_FOR_BOTH, METRIC_FOR_API };
       "controller reports the metrics of this section.",                                           \
       "Self-healing")                                                                              \
     X(METRIC_HEALING_GOALS, "barnabas_self_healing_goals", "gauge", "trigger, state",              \
-      "Goals by trigger (rebuild, drain, rack, disk, fill or rebalance) and state (waiting, "      \
+      "Goals by trigger (rebuild, drain, rack, disk, fill, rebalance or grow) and state "          \
+      "(waiting, "                                                                                 \
       "planning, proposed, running, blocked or done).")                                            \
     X(METRIC_HEALING_RUNNING, "barnabas_self_healing_running_moves", "gauge", "trigger",           \
       "Reassignments of self-healing that are in progress.")                                       \

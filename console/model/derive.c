@@ -208,11 +208,21 @@ static void derive_links(struct model *draft)
     draft->broken_links_digest = digest;
 }
 
+static void flag_min_isr_caps(struct model *draft)
+{
+    bool ignores_adding = draft->healing != NULL && draft->healing->ignores_adding_replicas;
+    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
+        draft->has_same_layout &= t->ignores_adding_replicas == ignores_adding;
+        t->ignores_adding_replicas = ignores_adding;
+    }
+}
+
 void model_derive(struct model *draft)
 {
     ASSERT(!draft->frozen && draft->refs == 1);
     bool any_silent = false;
     derive_links(draft);
+    flag_min_isr_caps(draft);
     for (int i = 0; i < draft->broker_count; i++) {
         any_silent = any_silent || draft->brokers[i].unresponsive_since_ms != 0;
         draft->has_same_layout &= outage_of(draft, &draft->brokers[i].id, 1).loses_quorum ==

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.support.admin_requests import reassign
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.record_batch_builder import batch_of
 from tests.support.software import KAFKA, THIS_BUILD, older_release
@@ -112,6 +113,22 @@ def test_only_an_explicit_command_replaces_the_default_minimum(tmp_path):
     wait_replicated(cluster.broker(1), 'orders', 'copy')
     cluster.command('cluster', 'alter', 'min.insync.replicas=1')
     wait_for('the minimum that was chosen', lambda: min_isr_of(cluster.broker(1), 'orders') == 1)
+
+
+@pytest.mark.slow
+def test_the_console_knows_that_adding_replicas_refuses_no_write():
+    cluster = Cluster(3, controllers=1)
+    with cluster.broker(1).start().connect() as conn:
+        assert conn.create_topic('orders', 1, 1, [('min.insync.replicas', '2')]) == 0
+    cluster.broker(2).start()
+    cluster.broker(3).start()
+    preview = cluster.command('topic', 'alter', 'orders', '--replication-factor', '3', '--dry-run')
+    assert 'orders' in preview and 'until the new replicas catch up' not in preview
+    assert cluster.broker(2).stop() == 0
+    assert reassign(cluster, 'orders', {0: [1, 2]}) == (0, [0])
+    wait_for('the reassignment', lambda: sizes_of(cluster.broker(1), 'orders') == {(2, 1)})
+    cluster.kcat('-P', '-t', 'orders', data=b'paid\n')
+    assert cluster.console('overview')['under_min_isr_partitions'] == 0
 
 
 @pytest.mark.slow

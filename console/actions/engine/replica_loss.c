@@ -54,8 +54,9 @@ static void add_reassignment(struct tally *tally, const struct model_partition *
         }
     }
     tally->reduced_partitions += target.count < model_replication_factor(p);
-    /* A new replica raises a capped minimum before it has joined the ISR. */
-    tally->stalled_partitions += kept < target.count && p->topic->min_insync > p->replica_count &&
+    /* In Kafka, a new replica raises a capped minimum before it has joined the ISR. */
+    tally->stalled_partitions += !p->topic->ignores_adding_replicas && kept < target.count &&
+                                 p->topic->min_insync > p->replica_count &&
                                  model_partition_fault(p) < MODEL_UNDER_MIN_ISR;
     if (kept != p->replica_count || kept != target.count || min_isr > p->topic->min_insync) {
         add_remainder(tally, after);

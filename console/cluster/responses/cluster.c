@@ -193,6 +193,7 @@ static void keep_configs(struct model *draft, struct model_topic *t,
     t->retention_ms = previous == NULL ? MODEL_UNKNOWN : previous->retention_ms;
     t->retention_bytes = previous == NULL ? MODEL_UNKNOWN : previous->retention_bytes;
     t->unclean_election = previous != NULL && previous->unclean_election;
+    t->ignores_adding_replicas = previous != NULL && previous->ignores_adding_replicas;
     t->is_tiered = previous != NULL && previous->is_tiered;
     t->backup_choice = previous == NULL ? BACKUP_CHOICE_UNREAD : previous->backup_choice;
     if (previous != NULL) {

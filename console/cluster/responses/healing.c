@@ -109,6 +109,8 @@ void apply_healing(struct model *draft, const struct describe_self_healing_respo
                                 .disk_threshold_percent = measure(r->disk_threshold_percent),
                                 .max_bytes_per_s = measure(r->max_bytes_per_second),
                                 .max_moves_per_broker = measure(r->max_moves_per_broker)};
+    /* The release that has HEALING_GROW also changed the cap. */
+    h->ignores_adding_replicas = r->modes.count > HEALING_GROW && r->older_node_id < 0;
     for (int i = 0; i < MIN(r->modes.count, HEALING_TRIGGER_COUNT); i++) {
         h->modes[i] = (enum healing_mode)MIN((uint8_t)r->modes.items[i], HEALING_MODE_AUTO + 1);
     }

@@ -135,8 +135,7 @@ static void subtract_cut_followers(const struct outage *o, const struct model_pa
 
 struct outage_partition outage_predict(const struct outage *o, const struct model_partition *p)
 {
-    /* The replica count includes those that a reassignment is adding, as it does in the leader. */
-    struct outage_partition result = {.min_isr = MIN(p->topic->min_insync, p->replica_count),
+    struct outage_partition result = {.min_isr = MIN(p->topic->min_insync, model_min_isr_cap(p)),
                                       .is_known = true};
     bool loses_member = false;
     int unresponsive = 0;

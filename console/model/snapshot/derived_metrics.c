@@ -71,6 +71,12 @@ int model_replication_factor(const struct model_partition *p)
     return ARRAY_SUM(int, replica, p->replicas, p->replica_count, !replica->adding);
 }
 
+int model_min_isr_cap(const struct model_partition *p)
+{
+    return p->topic->ignores_adding_replicas ? MAX(model_replication_factor(p), 1)
+                                             : p->replica_count;
+}
+
 int64_t model_lowest_replication_factor(const struct model_topic *t)
 {
     int lowest = INT_MAX;
@@ -92,10 +98,10 @@ enum model_fault model_partition_fault(const struct model_partition *p)
     }
     int in_sync = model_in_sync_count(p);
     int64_t min_isr = p->topic->min_insync;
-    if (model_known(min_isr) && min_isr > p->replica_count) {
+    if (model_known(min_isr) && min_isr > model_min_isr_cap(p)) {
         /* Cap min.insync.replicas at the replication factor, as the broker does (kafka-topics.sh
          * does not). */
-        min_isr = p->replica_count;
+        min_isr = model_min_isr_cap(p);
     }
     if (model_known(min_isr) && in_sync < min_isr) {
         return MODEL_UNDER_MIN_ISR;

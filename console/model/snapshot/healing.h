@@ -84,6 +84,9 @@ struct model_healing {
     int evacuation_count;
     struct model_decision *decisions; /* Newest first. */
     int decision_count;
+    /* Replicas that are being added do not count for the cap of min.insync.replicas. They do in
+     * Apache Kafka and in 0.13.0. */
+    bool ignores_adding_replicas;
     bool has_evacuations; /* Every node supports HEALING_EVACUATE. Not recorded. */
     bool has_handovers; /* Planned changes of leader are handovers. Not recorded, like the next. */
     int32_t older_node; /* A node that prevents them, or MODEL_NO_BROKER if none is known. */

@@ -381,6 +381,7 @@ struct model_topic {
     struct model_settings *overrides;
     /* Derived: the replication factor to which an internal topic should be raised, or 0. */
     int advised_replicas;
+    bool ignores_adding_replicas; /* Derived: a copy of model_healing's. */
     /* Its cleanup.policy, retention.ms and retention.bytes; NULL unless state_topics.h needs them.
      * The two masks have one bit per enum cleanup_setting. */
     const char *cleanup[CLEANUP_SETTINGS];
@@ -886,6 +887,8 @@ bool model_under_replicated(const struct model_partition *p);
 bool model_is_reassigning(const struct model_partition *p);
 /* Returns the number of replicas, excluding those that a reassignment is adding. */
 int model_replication_factor(const struct model_partition *p);
+/* Returns the number of replicas at which the partition's leader caps min.insync.replicas. */
+int model_min_isr_cap(const struct model_partition *p);
 /* Returns true if the leader is the first replica in the assignment. */
 bool model_leader_is_preferred(const struct model_partition *p);
 

@@ -148,6 +148,7 @@ struct field_table healing_fields = TABLE(
         JSON("evacuations", LIST, "The brokers whose leaders the controller hands off or back")},
     {10, LIST(decisions, decision_count), .of = &decision_fields,
         JSON("decisions", LIST, "The active controller's last 50 decisions, newest first")},
+    {12, AT(ignores_adding_replicas), FIELD_FLAG},
     {0, AT(has_evacuations), FIELD_FLAG},
     {0, AT(has_handovers), FIELD_FLAG},
     {0, AT(older_node), FIELD_NUMBER, MODEL_NO_BROKER},

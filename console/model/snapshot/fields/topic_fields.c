@@ -265,6 +265,7 @@ struct field_table topic_fields = TABLE(
     {11, AT(unsafe_cleanup), FIELD_NUMBER},
     {0, ARRAY(throttled_replicas), FIELD_TEXT},
     {0, AT(advised_replicas), FIELD_NUMBER},
+    {0, AT(ignores_adding_replicas), FIELD_FLAG},
     {14, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
     {15, AT(backup_choice), FIELD_NUMBER},
     {16, AT(mirror), FIELD_OPTIONAL, .of = &topic_mirror_fields},
