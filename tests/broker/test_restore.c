@@ -5,6 +5,7 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/log/dir/dir_account.h"
 #include "broker/log/log_internal.h"
+#include "broker/metadata/replication_defaults.h"
 #include "broker/metadata/restores.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/replica/replica_internal.h"
@@ -269,6 +270,25 @@ static void takes_over_unless_copying_is_disabled(void **state)
     request.configs.count = ARRAY_LENGTH(configs);
     request.name = wire_str("frozen");
     assert_false(restore()->is_taking_over);
+}
+
+static void a_topic_that_lacks_brokers_for_its_replicas_may_grow(void **state UNUSED)
+{
+    three_brokers_free(f.cluster);
+    start_cluster(1, THREE_BROKERS);
+    const char *id = brokers_get(f.cluster, 1)->broker->tier->backup->cluster_id;
+    request.cluster_id = wire_str(arena_strdup(&f.arena, id));
+    request.topic_id = tiered_create_topic(f.cluster, "t");
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    request.replication_factor = -1;
+    restore();
+    const struct image *image = brokers_get(f.cluster, 1)->broker->image;
+    const struct image_topic *topic = image_topic_by_name(image, "t");
+    struct replication_defaults defaults;
+    assert_int_equal(topic->partitions[0]->replicas.count, 1);
+    assert_true(replication_defaults_find(image, topic, &defaults));
+    assert_int_equal(defaults.replication_factor, THREE_BROKERS);
 }
 
 static void a_partition_saves_its_inherited_settings(void **state)
@@ -1720,6 +1740,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_obeys_tenant_policies, start_source, free_cluster),
+        RESTORE_TEST(a_topic_that_lacks_brokers_for_its_replicas_may_grow),
         RESTORE_TEST(a_partition_saves_its_inherited_settings),
         RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),
         RESTORE_TEST(a_topic_opens_only_once_its_followers_have_the_log),
