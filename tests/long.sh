@@ -14,6 +14,7 @@
 #   damage       truncated files and flipped bits, and 300 crashes of three nodes with damage to a file or an object on MinIO
 #   disaster     the loss of all disks of three nodes, and their restore from MinIO, SeaweedFS, Garage and Azurite; 20 restores of Kafka Streams
 #   namespaces   network and process faults, with brokers in network namespaces
+#   default-clients  eight unconfigured clients on three unconfigured nodes, in faults and planned changes (needs root, Go and npm)
 #   incidents    the console's verdicts, restarts and advice under seeded faults, against real clients (needs root)
 #   healthy      an hour under load, in which the console must raise no warning (needs root)
 #   groups       the console's first screen and remedies in 100 incidents with real applications, and an hour of healthy ones
@@ -23,7 +24,7 @@
 #   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;
 #                the rebuild and the drain of a broker in a cluster with 1,000 partitions
 #   tenants      one tenant exhausts each shared limit of three nodes, across restarts, and another is still served
-#   upgrade      rolling upgrades from the previous release under traffic, with security, backups and held topics;
+#   upgrade      rolling upgrades from the previous release under traffic, with security, backups, held topics and acks=1;
 #                upgrades from older releases after a kill of all nodes
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   kafka-tests  Apache Kafka's own clients, Streams, server and tools integration tests
@@ -98,7 +99,7 @@ for suite in "$@"; do
     fi
 done
 use_python_environment && packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-if [[ " $* " =~ \ (disaster|groups|hosts|interop|kafka-tests|other|soak|testcontainers)\  ]]; then
+if [[ " $* " =~ \ (default-clients|disaster|groups|hosts|interop|kafka-tests|other|soak|testcontainers)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
 [[ ! " $* " =~ \ (incidents|other)\  ]] || packages_need nftables || exit 2

@@ -137,21 +137,21 @@ cramjam = LazyModule('cramjam')
 crc32c = LazyModule('crc32c')
 
 
-def go_command(program):
-    """Returns the command line of a program in tests/interop/go."""
+def go_command(program, module=INTEROP / 'go'):
+    """Returns the command line of a program of a Go module."""
     def fill(folder):
-        shutil.copytree(INTEROP / 'go', folder, dirs_exist_ok=True)
+        shutil.copytree(module, folder, dirs_exist_ok=True)
         run('go', 'build', '-mod=mod', '-buildvcs=false', '-o', 'bin/', './...', cwd=folder)
-    return [str(cached('go', files_in(INTEROP / 'go'), fill) / 'bin' / program)]
+    return [str(cached('go', files_in(module), fill) / 'bin' / program)]
 
 
-def node_command(script):
-    """Returns the command line of a script in tests/interop/node."""
+def node_command(script, package=INTEROP / 'node'):
+    """Returns the command line of a script in a folder with a package.json."""
     def fill(folder):
-        shutil.copytree(INTEROP / 'node', folder, dirs_exist_ok=True)
+        shutil.copytree(package, folder, dirs_exist_ok=True)
         run('npm', 'install', '--no-audit', '--no-fund', cwd=folder)
     need('node')
-    return ['node', str(cached('node', files_in(INTEROP / 'node'), fill) / script)]
+    return ['node', str(cached('node', files_in(package), fill) / script)]
 
 
 def npm_program(program, package):
