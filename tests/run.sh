@@ -128,7 +128,7 @@ run_ci() {
     step tests/lint/new_files.py || finish
     step select_slow_tests && step build asan && step build release installed_files sim unit_test_programs || finish
     # The cases marked SLOW_TEST and the long scenarios would take half of the budget under sanitizers, so only the release build runs them.
-    local scenarios='^sim_(disaster|old_disks|undelete|hung_disk|producer_expiry|disk_loss|revert|copy|full_disks|link_faults|healing|full_follower)$'
+    local scenarios='^sim_(disaster|old_disks|undelete|hung_disk|producer_expiry|growth|disk_loss|revert|copy|full_disks|link_faults|healing|full_follower)$'
     BARNABAS_QUICK=1 step run_ctest asan -LE exhaustive -E "$scenarios"
     step run_ctest release -R "^test_|$scenarios" -E test_request_work
     start_background 19 step tests/sim/run_seeds.sh build/release/tests/sim/sim

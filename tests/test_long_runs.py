@@ -24,7 +24,7 @@ LARGE_FUZZERS = {'fuzz_adopt': 7, 'fuzz_block_principal': 25, 'fuzz_console_resp
                  'fuzz_log_recover': 60, 'fuzz_policies': 25, 'fuzz_relay': 25, 'fuzz_restore': 12, 'fuzz_self_healing': 5, 'fuzz_undelete': 12}
 # The number of seeds for each mode of the simulator.
 SIM_MODES = {'--phases': SIM_SEEDS, '--quorum': SIM_SEEDS // 3, '--hung-disk': SIM_SEEDS // 10,
-             '--tiering': SIM_SEEDS * 3 // 20, '--producer-expiry': SIM_SEEDS // 30,
+             '--tiering': SIM_SEEDS * 3 // 20, '--producer-expiry': SIM_SEEDS // 30, '--growth': SIM_SEEDS // 15,
              **{'--link-faults --servers %d' % servers: SIM_SEEDS // 100 + 11 for servers in (3, 5, 6)}}
 
 

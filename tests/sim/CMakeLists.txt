@@ -26,7 +26,7 @@ program(sim
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
     checkers/handover.c faults/handover.c faults/scripts.c workloads/leader_moves.c
     checkers/acks_zero.c workloads/acks_zero_producer.c
-    checkers/evacuations.c workloads/evacuation_operator.c
+    checkers/growth.c checkers/evacuations.c workloads/evacuation_operator.c
     checkers/mirror_topics.c workloads/mirror.c workloads/mirror_application.c workloads/mirror_consumer.c
     workloads/mirror_operator.c workloads/mirror_source.c
   USES metadata_inspect server config client simenv wire env base)
@@ -55,6 +55,8 @@ set_tests_properties(sim_undelete PROPERTIES TIMEOUT 300)
 add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count 2)
 add_test(NAME sim_producer_expiry COMMAND sim --producer-expiry --seed 1 --count 2)
 set_tests_properties(sim_producer_expiry PROPERTIES TIMEOUT 300)
+add_test(NAME sim_growth COMMAND sim --growth --seed 1 --count 2)
+set_tests_properties(sim_growth PROPERTIES TIMEOUT 300)
 add_test(NAME sim_old_disks COMMAND sim --old-disks --servers 4 --seed 7 --count 5)
 add_test(NAME sim_disaster COMMAND sim --disaster --seed 1 --count 3)
 add_test(NAME sim_revert COMMAND sim --revert --seed 1 --count 4)

@@ -119,8 +119,10 @@ static void set_quorum(struct server *server, const char *voters)
                server->simulation->has_old_disks && !has_late_replicas(server->simulation)
                    ? 6 * CLUSTER_DOWN_MAX_MS
                    : config->lag_ms / 2);
-    set_number(server, "min.insync.replicas", config->min_insync);
-    if (server->simulation->replicas > 0) {
+    if (!server->simulation->grows) {
+        set_number(server, "min.insync.replicas", config->min_insync);
+    }
+    if (server->simulation->replicas > 0 && !server->simulation->grows) {
         set_number(server, "offsets.topic.replication.factor", server->simulation->replicas);
     }
     if (server->simulation->racks > 0) {

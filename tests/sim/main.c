@@ -44,6 +44,7 @@ struct arguments {
     bool link_faults;
     bool hung_disk;
     bool producer_expiry;
+    bool growth;
     bool old_disks;
     bool epoch_jumps;
     bool clock_jumps;
@@ -124,6 +125,7 @@ static int usage(void)
           "  --undelete     delete and undelete topics (default: 5 of every 31 seeds)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
+          "  --growth       add brokers to a cluster that has no replication settings\n"
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --producer-expiry  let producers expire while servers restart and replicas move\n"
           "                 (default: in a further cluster with every 41st seed)\n"
@@ -166,6 +168,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--full-follower", &a->full_follower},
         {"--hung-disk", &a->hung_disk},
         {"--producer-expiry", &a->producer_expiry},
+        {"--growth", &a->growth},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
         {"--end-at-loss", &a->end_at_loss},
@@ -380,6 +383,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.full_follower = a->full_follower;
     options.link_faults = a->link_faults;
     options.hung_disk = a->hung_disk;
+    options.growth = a->growth;
     options.producer_expiry = a->producer_expiry;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",
              (unsigned long long)seed);

@@ -19,6 +19,7 @@
 #include "tests/sim/checkers/metadata_responses.h"
 #include "tests/sim/checkers/new_history.h"
 #include "tests/sim/checkers/pipelining.h"
+#include "tests/sim/checkers/growth.h"
 #include "tests/sim/checkers/producer_expiry.h"
 #include "tests/sim/faults/clocks.h"
 #include "tests/sim/faults/epoch_jumps.h"
@@ -180,6 +181,9 @@ static int choose_server_count(struct simulation *run, const struct simulation_o
     if (options->quorum) {
         return drawn < 5 ? 3 : 5;
     }
+    if (options->growth) {
+        return (int[]){3, 4, 4, 6, 8}[how];
+    }
     if (options->handovers || options->evacuations) {
         return drawn == 1 ? 4 : drawn;
     }
@@ -267,7 +271,7 @@ static void make_servers(struct simulation *run, const struct simulation_options
     bool dedicated = run->broker_count < run->server_count;
     run->has_old_disks = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
                          !options->link_faults && !options->hung_disk && run->scenario == NULL &&
-                         !run->producer_expiry &&
+                         !run->producer_expiry && !run->grows &&
                          (options->old_disks || options->seed % OLD_DISKS_EVERY_SEEDS == 0);
     choose_config(run);
     run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
@@ -401,8 +405,8 @@ static void make_actors(struct simulation *run)
         simulation_add_actor(run, member_new(run, i));
     }
     simulation_add_actor(run, offset_counter_new(run));
-    if (run->link_faults) {
-        return; /* The checker attributes every change of a leader or an ISR to its fault. */
+    if (run->link_faults || run->grows) {
+        return; /* Their checkers must be able to attribute each change of a partition. */
     }
     if (run->server_count > 1) {
         simulation_add_actor(run, preferred_election_new(run));
@@ -461,6 +465,9 @@ static void add_actors(struct simulation *run, bool is_restoring)
     } else {
         (is_restoring ? add_restore_actors : make_actors)(run);
     }
+    if (run->grows) {
+        simulation_add_actor(run, growth_operator_new(run));
+    }
     if (run->mirrors != NULL) {
         add_mirror_actors(run);
     }
@@ -470,7 +477,7 @@ static bool has_usual_faults(const struct simulation_options *options)
 {
     return !options->quorum && !options->blackouts && !options->full_follower &&
            !options->link_faults && !options->hung_disk && !options->producer_expiry &&
-           options->scenario == SCENARIO_NONE && options->script == NULL;
+           !options->growth && options->scenario == SCENARIO_NONE && options->script == NULL;
 }
 
 static void choose_handover_faults(struct simulation *run, const struct simulation_options *options)
@@ -504,7 +511,7 @@ static void choose_mirrors(struct simulation *run, const struct simulation_optio
 static void start_servers(struct simulation *run)
 {
     for (int i = 0; i < run->server_count; i++) {
-        if (!healing_scenario_withhold(&run->servers[i])) {
+        if (!healing_scenario_withhold(&run->servers[i]) && !growth_withhold(&run->servers[i])) {
             server_start(&run->servers[i]);
         }
     }
@@ -519,6 +526,7 @@ static void apply_options(struct simulation *run, const struct simulation_option
     run->link_faults = options->link_faults;
     run->hung_disk = options->hung_disk;
     run->producer_expiry = options->producer_expiry;
+    run->grows = options->growth;
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->always_damages = options->damage;
@@ -547,7 +555,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         store_scenario_init(run, options->scenario);
     }
     bool has_all_workloads = generation == 0 && !options->quorum && !options->link_faults &&
-                             run->scenario == NULL && !run->producer_expiry;
+                             run->scenario == NULL && !run->producer_expiry && !run->grows;
     if (has_all_workloads && (options->transactions || disaster != NULL ||
                               options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
         run->transactions = txn_history_new(&run->status);
@@ -813,6 +821,8 @@ static void run_fault_phase(struct simulation *run)
         hung_disk_run(run, check_invariants);
     } else if (run->producer_expiry) {
         producer_expiry_run(run, check_invariants);
+    } else if (run->grows) {
+        growth_run(run, check_invariants);
     } else {
         /* A share group starts in many steps. Under faults, it would often not get any further. */
         if (run->shares != NULL && random_chance(run, 80)) {
@@ -1017,11 +1027,22 @@ static void run_producer_expiry(const struct simulation_options *given, struct r
     }
 }
 
+static void run_growth(const struct simulation_options *given, struct run_stats *stats,
+                       struct simulation_result *result)
+{
+    struct simulation_options options = {
+        .seed = given->seed, .max_events = given->max_events, .growth = true, .sink = given->sink};
+    if (given->growth || (has_usual_faults(given) &&
+                          given->seed % SCENARIO_PERIOD_SEEDS == SCENARIO_PERIOD_SEEDS / 4)) {
+        (void)run_cluster(&options, NULL, NULL, stats, result);
+    }
+}
+
 void simulation_run(const struct simulation_options *options, struct run_stats *stats,
                     struct simulation_result *result)
 {
     *result = (struct simulation_result){0};
-    if (options->scenario == SCENARIO_NONE && !options->producer_expiry) {
+    if (options->scenario == SCENARIO_NONE && !options->producer_expiry && !options->growth) {
         run_ordinary_clusters(options, stats, result);
     }
     if (!result->failed && !result->has_ended_early) {
@@ -1029,6 +1050,9 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
     }
     if (!result->failed && !result->has_ended_early) {
         run_producer_expiry(options, stats, result);
+    }
+    if (!result->failed && !result->has_ended_early) {
+        run_growth(options, stats, result);
     }
     stats->seeds++;
     stats->excused_seeds += result->has_excused_loss;

@@ -283,6 +283,8 @@ struct simulation {
     bool misses_disks;  /* Servers boot without their disks. */
     /* The run is that of checkers/producer_expiry.c. */
     bool producer_expiry;
+    bool grows; /* The run is that of checkers/growth.c, and sets no replication settings. */
+    struct growth *growth;
     int servers_without_disks;
     struct old_disks *old_disks;
     struct handover_faults *handover_faults; /* NULL unless faults are aimed at handovers. */
@@ -374,6 +376,7 @@ struct simulation_options {
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool producer_expiry;                      /* Run only checkers/producer_expiry.c. */
+    bool growth;                               /* Run only checkers/growth.c. */
     bool damage;                               /* Damage batches with every seed. */
     bool end_at_loss;                          /* No operator acts on an excused loss. */
     bool clock_jumps;                          /* Make wall clocks jump often. */

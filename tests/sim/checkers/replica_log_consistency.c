@@ -9,6 +9,7 @@
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/checkers/growth.h"
 #include "tests/sim/checkers/healing.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/checkers/restore_points.h"
@@ -225,6 +226,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
             if (tracked->history != NULL) {
                 image_history_add(tracked->history, status, data, batch.size);
                 healing_moves_on_commit(server->simulation);
+                growth_on_commit(server->simulation);
                 restore_points_on_commit(server->simulation);
             }
             if (tracked->on_commit != NULL) {

@@ -425,7 +425,7 @@ struct actor *admin_new(struct simulation *run)
         struct managed_topic *managed = &a->topics[a->count++];
         managed->plan = &run->topics[i];
         managed->partitions = run->topics[i].partitions;
-        managed->replicas = (int16_t)run->replicas;
+        managed->replicas = (int16_t)(run->grows ? -1 : run->replicas);
         snprintf(managed->name, sizeof managed->name, "%s", run->topics[i].name);
     }
     actor_init(&a->actor, &ops, run, "admin");
