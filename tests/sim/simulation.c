@@ -128,7 +128,7 @@ static void plan_topics(struct simulation *run)
         plan->first_part = client_history_partition_count(run->history);
         for (int32_t p = 0; p < plan->partitions; p++) {
             int part = client_history_add_part(run->history, plan->name, p);
-            if (plan->responds_early && run->server_count > 1) {
+            if (plan->responds_early) {
                 client_history_allow_early_response(run->history, part);
             }
         }

@@ -470,7 +470,7 @@ struct actor *producer_new(struct simulation *run, int index)
     p->codec = codecs[random_below(run, 4)];
     p->think_ms = 10 + random_below(run, 150);
     p->producer_id = -1;
-    p->writer = client_history_add_producer(run->history, p->idempotent, p->acks == 1);
+    p->writer = client_history_add_producer(run->history, p->idempotent, p->acks == 1 && may_lose);
     for (int part = 0; part < client_history_partition_count(run->history); part++) {
         if (random_chance(run, 60) || part == index) {
             struct batch_queue *queue = &p->queues[p->queue_count++];
