@@ -221,16 +221,28 @@ static void a_slow_follower_holds_up_one_write_and_rejoins_when_it_keeps_up(void
     assert_int_equal(count_slow_writes(&f, 5 * RARE_FETCH_MS), 1);
     assert_int_equal(replica_isr_count(leader_of(&f)), 2);
     delay_fetches(&f, f.followers[0], 0);
-    assert_int_equal(count_slow_writes(&f, RARE_FETCH_MS + 8000), 0);
+    assert_int_equal(count_slow_writes(&f, RARE_FETCH_MS + LAG_TIME_MS + 2000), 0);
     assert_int_equal(replica_isr_count(leader_of(&f)), THREE_BROKERS);
 
-    /* The second time, it must keep up for replica.lag.time.max.ms. */
+    /* The second time, it must keep up for twice as long. */
     delay_fetches(&f, f.followers[0], 6000);
     assert_int_equal(count_slow_writes(&f, 1), 1);
     delay_fetches(&f, f.followers[0], 0);
-    brokers_run(f.cluster, LAG_TIME_MS - 5000);
+    brokers_run(f.cluster, 2 * LAG_TIME_MS - 5000);
     assert_int_equal(replica_isr_count(leader_of(&f)), 2);
     brokers_run(f.cluster, 10000);
+    assert_int_equal(replica_isr_count(leader_of(&f)), THREE_BROKERS);
+    finish(&f);
+}
+
+static void a_slow_follower_rejoins_after_a_restart(void **state UNUSED)
+{
+    struct fixture f = start("2");
+    delay_fetches(&f, f.followers[0], 6000);
+    assert_int_equal(count_slow_writes(&f, 1), 1);
+    brokers_stop(f.cluster, f.followers[0]);
+    brokers_start(f.cluster, f.followers[0]);
+    brokers_run(f.cluster, 3000);
     assert_int_equal(replica_isr_count(leader_of(&f)), THREE_BROKERS);
     finish(&f);
 }
@@ -280,6 +292,7 @@ TEST_MAIN()
         cmocka_unit_test(the_wait_ends_below_the_minimum),
         cmocka_unit_test(the_wait_ends_after_the_lag_time),
         cmocka_unit_test(a_slow_follower_holds_up_one_write_and_rejoins_when_it_keeps_up),
+        cmocka_unit_test(a_slow_follower_rejoins_after_a_restart),
         cmocka_unit_test(a_slow_follower_rejoins_an_isr_that_needs_it),
         cmocka_unit_test(the_last_follower_is_not_removed_for_slowness),
         cmocka_unit_test(a_follower_that_holds_up_no_write_stays),

@@ -22,7 +22,6 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
                              .target_ms = long_ago_ms,
                              .last_caught_up_ms = isr_has(replica, id) ? now : long_ago_ms,
                              .behind_since_ms = -1,
-                             .slow_removal_ms = -1,
                              .broker_epoch = EPOCH_UNSEEN};
 }
 
@@ -77,7 +76,7 @@ int64_t follower_lag_ms(const struct replica *replica, const struct follower *fo
 static void note_if_slow(const struct replica *replica, const struct follower *follower)
 {
     int64_t lag_ms = follower_lag_ms(replica, follower);
-    bool was_removed = follower->is_on_probation && follower->probation_ms > 0;
+    bool was_removed = follower->is_on_probation && follower->probation_factor > 0;
     if (lag_ms >= SLOW_FOLLOWER_LAG_MS && (was_removed || isr_has(replica, follower->id))) {
         slow_followers_note(&replica->manager->slow_followers, follower->id, lag_ms,
                             env_now_ms(replica->manager->env));

@@ -42,10 +42,11 @@ struct follower {
     bool has_free_space;   /* As reported to the running search in disk_full_handoff.c. */
     int64_t disk_full_end; /* The value of `end` when the full disk was detected. */
     /* These four belong to slow_follower_removal.c. */
-    bool is_on_probation;    /* It may not join the ISR. */
-    int64_t probation_ms;    /* How long it must keep up, from last_slow_ms on. */
+    bool is_on_probation; /* It may not join the ISR. */
+    /* It must keep up for this many times replica.lag.time.max.ms, from last_slow_ms on. */
+    int32_t probation_factor;
     int64_t last_slow_ms;    /* When it last lagged by replica.contact.timeout.ms. */
-    int64_t slow_removal_ms; /* When it was last removed for holding up writes, or -1. */
+    int64_t slow_removal_ms; /* When it was last removed, if probation_factor is positive. */
     /* The time of the latest request in the follower's fetch session. It keeps the follower in the
      * ISR of an idle partition, which incremental fetches omit. NULL unless the follower is at the
      * log end offset. */

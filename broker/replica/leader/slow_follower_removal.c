@@ -4,12 +4,13 @@
  *
  * Happy path: writes wait for a follower that has not caught up for replica.contact.timeout.ms,
  * while enough others are prompt -> the leader shrinks the ISR -> the follower is on probation: it
- * rejoins when it has kept up for twice that time, or for replica.lag.time.max.ms if it was removed
- * recently too. Catching up once is not enough, or the follower above would rejoin every 12 s.
+ * rejoins when it has kept up for replica.lag.time.max.ms. Catching up once is not enough, or the
+ * follower above would rejoin every 12 s.
  *
  * Failure modes:
  * - min.insync.replicas members remain, and at least two, so no record depends on one disk.
- * - The probation ends at once if the ISR lacks that many prompt members.
+ * - The probation ends if the ISR lacks that many prompt members, or if the follower restarts.
+ * - The follower keeps up only while it is outside the ISR. Each removal doubles its probation.
  * - All followers are slow: none leaves, because the writes would wait just as long.
  * - A new leader has to detect the slow follower again. */
 #include "broker/replica/leader/slow_follower_removal.h"
@@ -18,8 +19,9 @@
 
 enum {
     MEMBERS_MIN = 2,
-    /* A removal counts as recent for this many times replica.lag.time.max.ms. */
-    RECENT_LAG_TIMES = 10
+    /* These two are multiples of replica.lag.time.max.ms. */
+    PROBATION_MAX = 8,
+    REMOVAL_MEMORY = 16
 };
 
 static int64_t lag_limit_ms(const struct replica *replica)
@@ -57,26 +59,27 @@ static void remove_from_isr(struct replica *replica, struct follower *follower)
     struct replica_manager *manager = replica->manager;
     int64_t now_ms = env_now_ms(manager->env);
     int64_t lag_time_ms = manager->config.replication.lag_time_max_ms;
-    bool is_repeated = follower->slow_removal_ms >= 0 &&
-                       (now_ms - follower->slow_removal_ms) / RECENT_LAG_TIMES < lag_time_ms;
-    follower->probation_ms = is_repeated ? lag_time_ms : 2 * lag_limit_ms(replica);
+    bool is_repeated = follower->probation_factor > 0 &&
+                       (now_ms - follower->slow_removal_ms) / REMOVAL_MEMORY < lag_time_ms;
+    follower->probation_factor =
+        is_repeated ? MIN(2 * follower->probation_factor, PROBATION_MAX) : 1;
     follower->slow_removal_ms = now_ms;
     /* One slow broker can leave thousands of ISRs at once. */
     bool warns = logger_limit_is_first(&manager->follower_watch.warning, now_ms, lag_time_ms);
     replica_log_line(replica, warns ? LOGGER_WARN : LOGGER_INFO,
                      "%s-%d: shrinking the ISR: broker %d has held up writes for %lld ms (fetch "
-                     "offset %lld, log end offset %lld), and rejoins when it has kept up for %lld "
-                     "ms; check its disk and its network",
+                     "offset %lld, log end offset %lld), and rejoins when it has kept up for %d "
+                     "times replica.lag.time.max.ms; check its disk and its network",
                      replica->topic, replica->key.partition, follower->id,
                      (long long)follower_lag_ms(replica, follower), (long long)follower->end,
-                     (long long)log_end(replica->log), (long long)follower->probation_ms);
+                     (long long)log_end(replica->log), follower->probation_factor);
     isr_propose_removal(replica, follower->id);
 }
 
 static void stop_waiting_for(struct replica *replica, struct follower *follower)
 {
     if (!isr_maximal_has(replica, follower->id)) {
-        follower->probation_ms = 0; /* A new replica may join as soon as it keeps up. */
+        follower->probation_factor = 0; /* A new replica may join as soon as it keeps up. */
         env_post(replica->manager->env, &replica->advance_post);
     } else if (replica->isr.change == ISR_STEADY && !handover_is_running(replica->handover)) {
         remove_from_isr(replica, follower);
@@ -105,15 +108,21 @@ bool slow_follower_removal_check(struct replica *replica)
     return is_any_awaited;
 }
 
-void slow_follower_removal_on_fetch(struct replica *replica, struct follower *follower)
+void slow_follower_removal_on_fetch(struct replica *replica, struct follower *follower,
+                                    int64_t broker_epoch)
 {
+    if (broker_epoch != follower->broker_epoch && follower->broker_epoch != EPOCH_UNSEEN) {
+        follower->probation_factor = 0;
+    }
     if (!follower->is_on_probation || isr_has(replica, follower->id)) {
         return;
     }
     int64_t now_ms = env_now_ms(replica->manager->env);
     bool is_slow = follower_lag_ms(replica, follower) >= lag_limit_ms(replica);
     follower->last_slow_ms = is_slow ? now_ms : follower->last_slow_ms;
-    bool has_kept_up = !is_slow && now_ms - follower->last_slow_ms >= follower->probation_ms;
+    int64_t lag_times =
+        (now_ms - follower->last_slow_ms) / replica->manager->config.replication.lag_time_max_ms;
+    bool has_kept_up = !is_slow && lag_times >= follower->probation_factor;
     if (has_kept_up || !has_enough_members(replica, lag_limit_ms(replica))) {
         follower->is_on_probation = false;
     }

@@ -11,4 +11,5 @@ struct replica;
 bool slow_follower_removal_check(struct replica *replica);
 /* Ends or extends the probation of a follower outside the ISR. Call this before its fetch is
  * recorded. */
-void slow_follower_removal_on_fetch(struct replica *replica, struct follower *follower);
+void slow_follower_removal_on_fetch(struct replica *replica, struct follower *follower,
+                                    int64_t broker_epoch);

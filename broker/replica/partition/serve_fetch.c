@@ -192,7 +192,7 @@ static bool serve_with_all_checks(struct replica *replica, struct replica_fetch 
     if (!fetch->recorded && !is_outdated) {
         fetch->recorded = true;
         bool start_changed = follower->log_start != fetch->log_start_offset;
-        slow_follower_removal_on_fetch(replica, follower);
+        slow_follower_removal_on_fetch(replica, follower, fetch->broker_epoch);
         follower_record_fetch(replica, follower, fetch);
         compaction_on_fetch(replica, follower, fetch);
         isr_maybe_expand(replica, follower);
