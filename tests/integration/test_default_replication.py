@@ -12,7 +12,7 @@ import pytest
 from tests.support.admin_requests import reassign
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.record_batch_builder import batch_of
-from tests.support.software import KAFKA, THIS_BUILD, older_release
+from tests.support.software import CLUSTER_ID, KAFKA, THIS_BUILD, older_release
 
 pytestmark = pytest.mark.needs('kcat')
 INTERNAL_TOPICS = ('__consumer_offsets', '__transaction_state')
@@ -150,7 +150,7 @@ def test_an_upgraded_node_grows_only_its_internal_topics():
 @pytest.mark.interop
 @pytest.mark.parametrize('other', ['previous release', 'Kafka'])
 def test_other_software_reads_the_same_minimum(other):
-    cluster = Cluster(3, *KAFKA_TIMEOUTS, controllers=1)
+    cluster = Cluster(3, *KAFKA_TIMEOUTS, 'cluster.id=' + CLUSTER_ID, controllers=1)
     cluster.broker(3).software = KAFKA if other == 'Kafka' else older_release()
     cluster.start()
     with cluster.broker(1).connect() as conn:
