@@ -12,6 +12,8 @@
  * - The probation ends if the ISR lacks that many prompt members, or if the follower restarts.
  * - The follower keeps up only while it is outside the ISR. Each removal doubles its probation.
  * - All followers are slow: none leaves, because the writes would wait just as long.
+ * - A handover is requested. It removes slow followers itself, and knows which of the others a
+ *   reassignment is about to delete.
  * - A new leader has to detect the slow follower again. */
 #include "broker/replica/leader/slow_follower_removal.h"
 
@@ -81,7 +83,7 @@ static void stop_waiting_for(struct replica *replica, struct follower *follower)
     if (!isr_maximal_has(replica, follower->id)) {
         follower->probation_factor = 0; /* A new replica may join as soon as it keeps up. */
         env_post(replica->manager->env, &replica->advance_post);
-    } else if (replica->isr.change == ISR_STEADY && !handover_is_running(replica->handover)) {
+    } else if (replica->isr.change == ISR_STEADY && replica->handover_cause == HANDOVER_NONE) {
         remove_from_isr(replica, follower);
     } else {
         return;
