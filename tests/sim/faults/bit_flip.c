@@ -298,13 +298,16 @@ static bool has_invalid_batch(const struct flipped_bytes *flip)
     size_t size = 0;
     struct batch batch;
     int32_t epoch = 0;
+    int64_t next_offset = 0; /* The CRC covers neither the epoch nor the base offset. */
     (void)sim_disk_peek(flip->server->node, flip->path, &data, &size);
     for (size_t at = 0; at < size; at += batch.size) {
         if (batch_parse(data + at, size - at, &batch, NULL) != ERR_NONE ||
-            !batch_crc_ok(data + at, &batch) || batch.partition_leader_epoch < epoch) {
+            !batch_crc_ok(data + at, &batch) || batch.partition_leader_epoch < epoch ||
+            batch.base_offset < next_offset) {
             return true;
         }
         epoch = batch.partition_leader_epoch;
+        next_offset = batch_next_offset(&batch);
     }
     return false;
 }
