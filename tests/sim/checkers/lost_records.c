@@ -488,6 +488,16 @@ static bool starts_after(const struct replica *replica, int64_t held_end)
     return replica->high_watermark < start && held_end <= start;
 }
 
+/* Any other log lists the removed segments as one damaged range, which has a placeholder header. */
+static bool lists_all_as_missing(const struct replica *replica, const struct flipped_bytes *flip,
+                                 int64_t held_end)
+{
+    int64_t start = log_local_start(replica->log);
+    const struct log_damage *range = log_damage_from(replica->log, start);
+    return flip->lost_offset <= start && range != NULL && range->size <= BATCH_HEADER_BYTES &&
+           range->first_offset <= start && range->next_offset >= held_end;
+}
+
 static void watch_damaged_replica(struct loss_checker *self, const struct flipped_bytes *flip)
 {
     const struct tracked_log *tracked = checker_log(self->run->checker, flip->tracked);
@@ -506,7 +516,9 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
     replica = replica != NULL && replica_log(replica) != NULL ? replica : NULL;
     int64_t *held_end = &self->held_end[flip->server->id - 1][flip->tracked];
     if (flip->is_lost && replica != NULL && *held_end > 0 &&
-        exempt(EXEMPT_LOST_COMMITTED_SEGMENTS, starts_after(replica, *held_end))) {
+        exempt(EXEMPT_LOST_COMMITTED_SEGMENTS,
+               starts_after(replica, *held_end) ||
+                   lists_all_as_missing(replica, flip, *held_end))) {
         *held_end = 0;
     }
     struct log_damage *start = &self->missing_start[flip->server->id - 1][flip->tracked];
