@@ -360,6 +360,31 @@ static const char *choose_min_isr(struct change *change, const char *key, const 
     return value;
 }
 
+/* Eligible leader replicas need a cluster-wide minimum (KIP-966), so the deletion of an operator's
+ * value puts the controller's own back: 1, or the one in its file, but never a higher one. Returns
+ * false if `key` has no such value to take back. */
+static bool reset_cluster_min_isr(struct change *change, const char *key)
+{
+    const struct image *image = change->controller->image;
+    if (change->type != IMAGE_RESOURCE_BROKER || change->name[0] != '\0' ||
+        strcmp(key, MIN_ISR_CONFIG) != 0 || !elr_enabled(image) ||
+        !replication_defaults_is_cluster_min_isr_chosen(image)) {
+        return false;
+    }
+    const char *old = image_config_value(image, change->type, "", key);
+    long chosen = strtol(old, NULL, 10);
+    long own = MIN(chosen, change->controller->config.min_insync_replicas);
+    if (own == chosen && own > 1) {
+        return false;
+    }
+    default_replication_on_cluster_min_isr(change->controller, false, change->records);
+    add_config_record(change->records, change->type, change->resource, wire_str(key),
+                      wire_str(arena_printf(change->call->arena, "%ld", own)));
+    bytes_printf(&change->summary, "%sdeleted %s", change->summary.size > 0 ? ", " : "", key);
+    summarize_value(change, " (was ", old, ")");
+    return true;
+}
+
 /* Validates the new value of one config, and adds a ConfigRecord if it differs from the current
  * value. Returns 0 or a Kafka error code. The entry must have passed check_entry(). */
 static enum kafka_error apply_entry(struct change *change, struct wire_str key,
@@ -371,6 +396,9 @@ static enum kafka_error apply_entry(struct change *change, struct wire_str key,
     const char *new_value = operation == DELETE ? NULL : wire_str_dup(arena, value);
     if (operation == APPEND || operation == SUBTRACT) {
         new_value = edit_list(arena, current_value(change, name), new_value, operation == APPEND);
+    }
+    if (operation == DELETE && reset_cluster_min_isr(change, name)) {
+        return 0;
     }
     RETURN_IF_ERROR(check_login_setting(change, name, new_value));
     RETURN_IF_ERROR(config_check(change->controller, change->type, change->name, name, new_value,

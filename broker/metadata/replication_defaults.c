@@ -41,8 +41,16 @@ bool replication_defaults_put(const struct image *image, const struct uuid *topi
     return true;
 }
 
-bool replication_defaults_has_min_isr(const struct image *image, const struct image_topic *topic)
+/* Every controller, including Kafka's, stores a minimum of 1 when eligible leader replicas are
+ * enabled, and Barnabas enables them in a new cluster. Any other value comes from an operator. */
+bool replication_defaults_is_cluster_min_isr_chosen(const struct image *image)
 {
-    struct replication_defaults defaults;
-    return replication_defaults_find(image, topic, &defaults) && defaults.min_isr > 0;
+    const char *value = image_config_value(image, IMAGE_RESOURCE_BROKER, "", MIN_ISR_CONFIG);
+    long min_isr = value != NULL ? strtol(value, NULL, 10) : 0;
+    if (min_isr != 1) {
+        return min_isr > 1;
+    }
+    return stored_table_has(image, STORED_CLUSTER, STORED_KEY_MIN_ISR_CHOSEN) ||
+           (image_feature_level(image, "eligible.leader.replicas.version") <= 0 &&
+            !stored_table_has(image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
 }

@@ -26,5 +26,5 @@ bool replication_defaults_find(const struct image *image, const struct image_top
  * nothing, if the table is full. */
 bool replication_defaults_put(const struct image *image, const struct uuid *topic_id,
                               struct replication_defaults defaults, struct record_list *records);
-/* Returns true if the topic's min.insync.replicas config is a default, and not an override. */
-bool replication_defaults_has_min_isr(const struct image *image, const struct image_topic *topic);
+/* Returns true if an operator has set the cluster-wide min.insync.replicas. */
+bool replication_defaults_is_cluster_min_isr_chosen(const struct image *image);

@@ -18,6 +18,7 @@
 #include "console/cluster/responses/responses.h"
 #include "console/model/snapshot/freshness.h"
 #include "console/model/text/security_syntax.h"
+#include "console/actions/engine/replica_loss.h"
 
 enum { TOPICS_PER_QUERY = 500, TIMEOUT_PER_OBJECT_MS = 30, MAX_EXTRA_TIMEOUT_MS = 60000 };
 
@@ -112,6 +113,9 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     scope->parts |= spec->undo ? 1u << MODEL_LOG_DIRS : 0;
     for (int i = 0; i < wanted->topic_count; i++) {
         scope->parts |= wanted->topics[i].replicas.value > 0 ? 1u << MODEL_LOG_DIRS : 0;
+        if (wanted->topics[i].replicas.value > 0) {
+            replica_loss_poll_topic(scope, wanted->topics[i].name);
+        }
         for (int k = 0; k < wanted->topics[i].config_count; k++) {
             struct config_list one = {&wanted->topics[i].configs[k].change, 1};
             config_list_poll_scope(&one, scope);

@@ -1,6 +1,8 @@
 /* Plans `cluster apply`: one row for each difference between a manifest and the cluster. A
  * difference that cannot be applied is a skipped row, and makes the whole plan impossible. */
 
+#include "console/actions/kinds/early_response.h"
+#include "console/model/snapshot/healing.h"
 #include "console/actions/engine/change_entry.h"
 #include "console/actions/engine/consequences.h"
 #include "console/actions/engine/undo.h"
@@ -132,11 +134,15 @@ static const struct manifest_config *find_config(const struct manifest_topic *w,
 }
 
 /* With eligible leader replicas, the controller sets a default min ISR and refuses to delete it
- * (KIP-966). */
+ * (KIP-966). barnabasd lists only an operator's value, and can take it back. Pruning does that for
+ * a 1 alone, because it must lower no topic's minimum. */
 static bool prunes_default(const struct planner *pl, const struct model_setting *s)
 {
+    const struct model_healing *h = pl->model->healing;
+    bool has_default_min_isr = h != NULL && h->ignores_adding_replicas;
     return s->cluster_value != NULL && !s->read_only &&
-           !str_equal(s->name, "min.insync.replicas") &&
+           (!str_equal(s->name, "min.insync.replicas") ||
+            (has_default_min_isr && str_equal(s->cluster_value, "1"))) &&
            apply_prunes(pl->apply, MANIFEST_DEFAULTS, s->name);
 }
 
@@ -167,6 +173,9 @@ static void complete_config(struct planner *pl, struct apply_row data, int repli
     struct action_plan check = {0};
     config_list_warn_min_isr(&one, replicas, check.notice);
     text_add(description, "%s%s", check.notice[0] == '\0' ? "" : "; ", check.notice);
+    if (early_response_is_enabled_by(data.change.key, data.change.value)) {
+        text_add(description, "; " EARLY_RESPONSE_WARNING);
+    }
     complete_row(pl, data, description);
     if (!pl->spec->undo && !config_list_check_tiering(&one, pl->model, &check)) {
         pl->plan->pending |= check.pending;

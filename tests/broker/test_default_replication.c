@@ -153,7 +153,7 @@ static void create_internal_topics(void)
     run(500);
 }
 
-static void alter_min_isr(enum image_resource type, const char *name, const char *value)
+static enum kafka_error try_min_isr(enum image_resource type, const char *name, const char *value)
 {
     struct incremental_alter_configs_request_config config = {
         wire_str(MIN_ISR_CONFIG), value != NULL ? SET : DELETE, wire_str(value)};
@@ -162,7 +162,12 @@ static void alter_min_isr(enum image_resource type, const char *name, const char
     struct incremental_alter_configs_request request = {.resources = {&resource, 1}};
     const struct incremental_alter_configs_response *response =
         call(WIRE_INCREMENTAL_ALTER_CONFIGS, 1, &request);
-    assert_int_equal(response->responses.items[0].error_code, KAFKA_NONE);
+    return response->responses.items[0].error_code;
+}
+
+static void alter_min_isr(enum image_resource type, const char *name, const char *value)
+{
+    assert_int_equal(try_min_isr(type, name, value), KAFKA_NONE);
 }
 
 static void replace_configs(enum image_resource type, const char *name,
@@ -433,6 +438,30 @@ static void a_cluster_default_replaces_the_minimum_and_clears_the_elr(void **sta
     assert_int_equal(min_isr_of("own"), 2);
 }
 
+static void deleting_the_cluster_minimum_restores_the_default(void **state)
+{
+    (void)state;
+    start(3, NULL, NULL);
+    assert_int_equal(try_min_isr(IMAGE_RESOURCE_BROKER, "", NULL), KAFKA_INVALID_CONFIG);
+    alter_min_isr(IMAGE_RESOURCE_BROKER, "", "3");
+    create("t", DEFAULT, NULL);
+    alter_min_isr(IMAGE_RESOURCE_BROKER, "", NULL);
+    AWAIT(min_isr_of("t") == 2);
+    expect_writes();
+}
+
+static void deleting_the_cluster_minimum_keeps_the_one_in_the_files(void **state)
+{
+    (void)state;
+    start(3, "min.insync.replicas=2", NULL);
+    create("t", DEFAULT, NULL);
+    assert_int_equal(try_min_isr(IMAGE_RESOURCE_BROKER, "", NULL), KAFKA_INVALID_CONFIG);
+    alter_min_isr(IMAGE_RESOURCE_BROKER, "", "3");
+    alter_min_isr(IMAGE_RESOURCE_BROKER, "", NULL);
+    run(SETTLE_MS);
+    expect("t", 3, 2);
+}
+
 static void repeating_the_stored_cluster_minimum_is_no_choice(void **state)
 {
     (void)state;
@@ -634,6 +663,8 @@ TEST_MAIN()
         CASE(replicas_that_are_being_added_do_not_count_for_the_minimum),
         CASE(a_leader_commits_nothing_beside_the_elr_of_an_older_controller),
         CASE(a_cluster_default_replaces_the_minimum_and_clears_the_elr),
+        CASE(deleting_the_cluster_minimum_restores_the_default),
+        CASE(deleting_the_cluster_minimum_keeps_the_one_in_the_files),
         CASE(repeating_the_stored_cluster_minimum_is_no_choice),
         CASE(a_static_minimum_stands_on_any_node_and_when_set_later),
         CASE(deleting_the_minimum_of_a_topic_restores_the_default),

@@ -43,8 +43,7 @@ quotas:
 - {ip: 10.0.0.1, limits: {connections: 5}}
 '''
 EXPORTED = '''\
-defaults:
-  min.insync.replicas: "1"
+defaults: {}
 topics:
 - name: "1e3"
   partitions: 1
@@ -171,11 +170,14 @@ class Files(Case):
         self.assertEqual(json.loads(self.apply(WRITTEN, '--dry-run', '--format', 'json', status=4))['result'], 'drift')
         self.apply(WRITTEN)
         self.assertIn('Nothing to do', self.apply(WRITTEN))
-        self.assertEqual(self.export(), EXPORTED)
+        # Apache Kafka lists the minimum that its controller has stored like an operator's.
+        defaults = 'defaults:\n  min.insync.replicas: "1"' if SOFTWARE is KAFKA else 'defaults: {}'
+        exported = EXPORTED.replace('defaults: {}', defaults)
+        self.assertEqual(self.export(), exported)
         self.apply(self.export('--format', 'json'), '--prune', '--dry-run')
         self.start(*AUTHORIZER)
-        self.apply(EXPORTED)
-        self.assertEqual(self.export(), EXPORTED)
+        self.apply(exported)
+        self.assertEqual(self.export(), exported)
 
     def test_only_acls_and_quotas(self):
         self.start(*AUTHORIZER)

@@ -3,6 +3,7 @@
 #include "broker/config/resource_config.h"
 #include "broker/controller/brokers/cordons.h"
 #include "broker/controller/topics/configured_replication.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/metadata/replication_defaults.h"
 #include "broker/security/access_audit.h"
 #include "common/base/utf8.h"
@@ -34,6 +35,8 @@ struct collector {
     const struct describe_configs_request_resource *requested;
     struct describe_configs_response_config *entries;
     bool has_default_min_isr; /* The resource is a topic whose minimum the controller has chosen. */
+    /* The resource, if it is a topic that gets a default minimum unless an operator sets one. */
+    const struct image_topic *topic_with_defaults;
     size_t count;
     size_t capacity;
 };
@@ -65,12 +68,57 @@ static bool is_factor_setting(const char *name)
                       strcmp(name, configured_replication_factor_setting(i)) == 0) >= 0;
 }
 
+static bool is_replicated(const struct image_topic *topic)
+{
+    return ARRAY_ALL(partition, topic->partitions, topic->partition_count,
+                     *partition != NULL &&
+                         min_isr_controller_cap(*partition) >= DEFAULT_REPLICATION_FACTOR);
+}
+
+/* Returns the console's entry for min.insync.replicas while no operator has set it for the cluster.
+ * The controller's own 1 is left out, and a topic's default is the one for its replicas. If that
+ * default is in effect, a last synonym without a source gives the minimum for fewer replicas. */
+static const struct config_view *resolve_unchosen_min_isr(const struct collector *collector,
+                                                          const struct config_view *view)
+{
+    enum { SOURCE_UNKNOWN = 0 };
+    const struct image_topic *topic = collector->topic_with_defaults;
+    struct config_view *resolved = arena_dup(&collector->request->arena, view, sizeof *view);
+    resolved->synonym_count = 0;
+    FOR_EACH(synonym, view->synonyms, view->synonym_count) {
+        bool is_stored_default =
+            synonym->source == CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER ||
+            (collector->has_default_min_isr && synonym->source == view->source);
+        if (!is_stored_default && synonym->source != CONFIG_SOURCE_DEFAULT) {
+            resolved->synonyms[resolved->synonym_count++] = *synonym;
+        }
+    }
+    bool is_set = resolved->synonym_count > 0;
+    const char *value = topic != NULL && is_replicated(topic) ? "2" : "1";
+    resolved->synonyms[resolved->synonym_count++] =
+        (struct config_synonym){view->name, is_set ? value : view->value, CONFIG_SOURCE_DEFAULT};
+    if (topic != NULL && !is_set) {
+        resolved->synonyms[resolved->synonym_count++] =
+            (struct config_synonym){view->name, "1", (enum config_source)SOURCE_UNKNOWN};
+    }
+    resolved->source = resolved->synonyms[0].source;
+    resolved->value = topic != NULL ? view->value : resolved->synonyms[0].value;
+    return resolved;
+}
+
 /* Returns the entry with the default that is in effect, where that depends on the cluster. */
 static const struct config_view *resolve_default(const struct collector *collector,
                                                  const struct config_view *view)
 {
     struct arena *arena = &collector->request->arena;
+    const struct describe_configs_request *body = collector->request->body;
     const char *value = NULL;
+    if (body->include_own_settings && strcmp(view->name, MIN_ISR_CONFIG) == 0 &&
+        (collector->requested->resource_type == RESOURCE_BROKER ||
+         collector->topic_with_defaults != NULL) &&
+        !replication_defaults_is_cluster_min_isr_chosen(request_image(collector->request))) {
+        return resolve_unchosen_min_isr(collector, view);
+    }
     if (collector->has_default_min_isr && strcmp(view->name, MIN_ISR_CONFIG) == 0) {
         /* As an override, tools would copy it to other clusters, or try to delete it for ever. */
         value = view->value;
@@ -133,8 +181,9 @@ static bool reject_duplicate(struct request *request, struct api_seen **seen, co
 struct describe_operation {
     struct describe_configs_response *response;
     struct api_seen *seen;
-    /* For each resource type, the first result that has all keys and no overrides, or NULL. */
-    const struct describe_configs_response_result *plain[IMAGE_RESOURCE_GROUP + 1];
+    /* For each resource type, the first result that has all keys and no overrides, or NULL. The
+     * second index is 1 for a topic with replication defaults. */
+    const struct describe_configs_response_result *plain[IMAGE_RESOURCE_GROUP + 1][2];
     struct collector collector;
     bool lists_own_settings;
     int32_t next;
@@ -154,11 +203,12 @@ static void describe_overridable(struct describe_operation *state, const char *n
         return;
     }
     if (overrides == NULL && state->collector.requested->configuration_keys.count <= 0) {
-        if (state->plain[from.type] != NULL) {
-            result->configs = state->plain[from.type]->configs;
+        auto plain = &state->plain[from.type][state->collector.topic_with_defaults != NULL];
+        if (*plain != NULL) {
+            result->configs = (*plain)->configs;
             return;
         }
-        state->plain[from.type] = result;
+        *plain = result;
     }
     resource_config_of(result->resource_type)
         ->describe(request->api->settings, override_of, &from, visitor);
@@ -175,8 +225,10 @@ static void describe_topic(struct request *request, struct describe_operation *s
         result->error_code =
             valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC_EXCEPTION;
     } else if (!reject_duplicate(request, &state->seen, topic, result)) {
-        state->collector.has_default_min_isr =
-            replication_defaults_has_min_isr(request_image(request), topic);
+        struct replication_defaults defaults;
+        bool has_row = replication_defaults_find(request_image(request), topic, &defaults);
+        state->collector.has_default_min_isr = defaults.min_isr > 0;
+        state->collector.topic_with_defaults = has_row ? topic : NULL;
         describe_overridable(state, topic->name, result, visitor);
     }
 }
@@ -269,6 +321,7 @@ static void describe_resource(struct request *request, struct describe_operation
     collector->requested = requested;
     collector->count = 0;
     collector->has_default_min_isr = false;
+    collector->topic_with_defaults = NULL;
     if (requested->configuration_keys.count > CONFIGS_MAX) {
         /* Limit the number of requested keys, because each key is compared with every known
          * setting. */

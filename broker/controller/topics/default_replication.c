@@ -12,24 +12,12 @@ static long read_cluster_min_isr(const struct image *image)
     return value != NULL ? strtol(value, NULL, 10) : 0;
 }
 
-/* Every controller, including Kafka's, stores a minimum of 1 when eligible leader replicas are
- * enabled, and Barnabas enables them in a new cluster. Any other value comes from an operator. */
-static bool is_cluster_min_isr_chosen(const struct image *image)
-{
-    long min_isr = read_cluster_min_isr(image);
-    if (min_isr != 1) {
-        return min_isr > 1;
-    }
-    return stored_table_has(image, STORED_CLUSTER, STORED_KEY_MIN_ISR_CHOSEN) ||
-           (!elr_enabled(image) &&
-            !stored_table_has(image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER));
-}
-
 struct replication_choices default_replication_find_choices(struct controller *controller)
 {
     const struct configured_replication *own = &controller->config.configured;
     struct replication_choices choices = {
-        .configured = *own, .has_cluster_min_isr = is_cluster_min_isr_chosen(controller->image)};
+        .configured = *own,
+        .has_cluster_min_isr = replication_defaults_is_cluster_min_isr_chosen(controller->image)};
     int32_t unfenced_count = 0;
     int32_t heard_count = 0;
     FOR_EACH_BROKER(broker, controller->image) {
@@ -169,9 +157,11 @@ void default_replication_add_row(struct controller *controller, const char *name
                                  const struct uuid *id, struct replication_defaults defaults,
                                  struct record_list *records)
 {
-    /* An internal topic without a row would count as one that an earlier release has created. */
+    /* An internal topic without a row would count as one that an earlier release has created. Any
+     * topic needs one to get its default when an operator takes a cluster-wide minimum back. */
     if (defaults.replication_factor > 0 || broker_topic_index_of(name) >= 0 ||
-        !is_cluster_min_isr_chosen(controller->image)) {
+        !replication_defaults_is_cluster_min_isr_chosen(controller->image) ||
+        stored_table_has(controller->image, STORED_CLUSTER, STORED_KEY_MIN_ISR_CHOSEN)) {
         (void)replication_defaults_put(controller->image, id, defaults, records);
     }
 }

@@ -20,6 +20,9 @@ struct tally {
     int reduced_partitions;   /* Their replication factor falls. */
     int stalled_partitions;   /* They reject writes until their new replicas catch up. */
     struct remainder weakest; /* Its `partition` is NULL if the plan affects none. */
+    /* A topic whose default minimum changes with its replication factor, or NULL. */
+    const struct model_topic *changed_default;
+    int64_t new_default_min_isr;
 };
 
 /* Returns how many in-sync copies may fail before writes do. Kafka caps the minimum at the
@@ -93,11 +96,57 @@ static int64_t *find_new_min_isrs(const struct action_plan *plan, const struct m
     return values;
 }
 
+void replica_loss_poll_topic(struct poll_scope *scope, const char *topic)
+{
+    enum { TOPICS_MAX = 500 }; /* Each poll compares every topic with all of these names. */
+    if (topic[0] != '\0' && scope->setting_count < TOPICS_MAX) {
+        scope->parts |= 1u << MODEL_SETTINGS;
+        poll_scope_add_settings(scope, topic, MODEL_NO_BROKER);
+    }
+}
+
+/* Returns true if barnabasd derives the topic's minimum from its number of replicas. Only then does
+ * a default have a fallback. Returns false if the plan has not polled the topic's configs. */
+static bool has_default_min_isr(const struct model *m, const struct model_topic *t)
+{
+    const struct model_settings *configs = model_find_settings(m, t->name, MODEL_NO_BROKER);
+    const struct model_setting *s =
+        configs != NULL ? model_find_setting(configs, "min.insync.replicas") : NULL;
+    return s != NULL && str_equal(s->source, "default") && s->fallback != NULL;
+}
+
+static struct action_brokers find_target(struct action_plan *plan, const struct action_row *row,
+                                         const struct model_partition *p)
+{
+    return row->to_replicas.count > 0 ? row->to_replicas : action_original_replicas(plan, p);
+}
+
+/* Returns the default minimum of `t` after the plan's reassignments. It rises once every partition
+ * has three replicas, and falls once none has (broker/controller/topics/defaults_review.c). */
+static int64_t predict_default_min_isr(struct action_plan *plan, const struct model *m,
+                                       const struct model_topic *t)
+{
+    enum { DEFAULT_FACTOR = 3, DEFAULT_MIN_ISR = 2 };
+    int replicated = ARRAY_SUM(int, p, t->partitions, t->partition_count,
+                               model_replication_factor(p) >= DEFAULT_FACTOR);
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        const struct model_partition *p =
+            action_row_needs(plan, row, ACTION_PHASE_REPLICAS) && str_equal(row->topic, t->name)
+                ? model_find_partition(m, row->topic, row->partition)
+                : NULL;
+        if (p != NULL) {
+            replicated += (find_target(plan, row, p).count >= DEFAULT_FACTOR) -
+                          (model_replication_factor(p) >= DEFAULT_FACTOR);
+        }
+    }
+    return replicated == t->partition_count ? DEFAULT_MIN_ISR : replicated == 0 ? 1 : t->min_insync;
+}
+
 static struct tally count_copies(struct action_plan *plan, const struct model *m)
 {
     LOCAL_ARENA(scratch);
     struct tally tally = {0};
-    const int64_t *new_min_isrs = find_new_min_isrs(plan, m, &scratch);
+    int64_t *new_min_isrs = find_new_min_isrs(plan, m, &scratch);
     bool *is_reassigned = arena_array(&scratch, (size_t)m->topic_count + 1, sizeof(bool));
     FOR_EACH(row, plan->rows, plan->row_count) {
         const struct model_partition *p = action_row_needs(plan, row, ACTION_PHASE_REPLICAS)
@@ -105,10 +154,15 @@ static struct tally count_copies(struct action_plan *plan, const struct model *m
                                               : NULL;
         if (p != NULL) {
             ptrdiff_t i = model_find_topic(m, row->topic) - m->topics;
+            if (!is_reassigned[i] && new_min_isrs[i] == 0 && has_default_min_isr(m, p->topic)) {
+                new_min_isrs[i] = predict_default_min_isr(plan, m, p->topic);
+                if (new_min_isrs[i] != p->topic->min_insync) {
+                    tally.changed_default = p->topic;
+                    tally.new_default_min_isr = new_min_isrs[i];
+                }
+            }
             is_reassigned[i] = true;
-            add_reassignment(&tally, p,
-                             row->to_replicas.count > 0 ? row->to_replicas
-                                                        : action_original_replicas(plan, p),
+            add_reassignment(&tally, p, find_target(plan, row, p),
                              new_min_isrs[i] > 0 ? new_min_isrs[i] : p->topic->min_insync);
         }
     }
@@ -229,6 +283,13 @@ void replica_loss_review(struct action_plan *plan, const struct action_spec *spe
         describe_voters(plan, m, plan->effects->broker);
     } else if (plan->effects != NULL && plan->effects->type == EFFECT_REMOVES_BROKER) {
         describe_unregistration(plan, m);
+    }
+    if (tally.changed_default != NULL) {
+        text_add(consequences_add_line(plan, "min ISR"), "the default of topic %s %s",
+                 TEXT_SAFE(tally.changed_default->name),
+                 tally.new_default_min_isr > 1
+                     ? "rises to 2 once three replicas are in sync"
+                     : "falls to 1, so an acknowledged record may have only one copy");
     }
     if (tally.stalled_partitions > 0) {
         text_add(consequences_add_line(plan, "writes"),

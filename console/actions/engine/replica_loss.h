@@ -10,3 +10,8 @@
 
 void replica_loss_review(struct action_plan *plan, const struct action_spec *spec,
                          const struct model *m);
+
+struct poll_scope;
+/* Adds the configs of a topic whose replication factor may change. They tell the review whether
+ * its minimum ISR changes too. */
+void replica_loss_poll_topic(struct poll_scope *scope, const char *topic);

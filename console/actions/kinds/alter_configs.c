@@ -15,6 +15,7 @@
 #include "console/actions/engine/marked.h"
 #include "console/actions/engine/record_loss.h"
 #include "console/actions/engine/undo.h"
+#include "console/actions/kinds/early_response.h"
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/base/clock.h"
@@ -25,6 +26,7 @@
 
 #define HIDDEN         "(hidden)"
 #define CONFIRMED_TIME "clock.confirmed.time.ms"
+#define MIN_ISR        "min.insync.replicas"
 
 struct config_spec {
     struct config_list changes;
@@ -183,6 +185,10 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
         poll_scope_add_settings(scope, spec->topic, spec->broker);
     }
     config_list_poll_scope(&c->changes, scope);
+    /* Only its overrides show whether a topic will inherit a cluster-wide minimum. */
+    scope->topic_settings |=
+        spec->topic[0] == '\0' && spec->group[0] == '\0' &&
+        ARRAY_ANY(change, c->changes.items, c->changes.count, str_equal(change->key, MIN_ISR));
     if (ARRAY_ANY(change, c->changes.items, c->changes.count,
                   str_equal(change->key, CONFIRMED_TIME))) {
         /* The conditions of brokers and controllers arrive with the statistics of these parts. */
@@ -371,15 +377,22 @@ static const char *value_in_force(const struct model_settings *s, const char *ke
     return text_number(config_value_scale(next->name, config_value_number(next->value)), out);
 }
 
-/* Setting a store's path again makes the broker reload it (KIP-226). The controller stores a
- * cluster-wide minimum of 1 by itself, which applies to new topics only once an operator sets it.
- */
+/* Setting a store's path again makes the broker reload it (KIP-226). */
 static bool has_effect_if_repeated(const struct action_spec *spec, struct config_change change)
 {
-    return change.value != NULL && !spec->undo &&
-           (strstr(change.key, "store.location") != NULL ||
-            (is_cluster_wide(spec) && strcmp(change.key, "min.insync.replicas") == 0 &&
-             strcmp(change.value, "1") == 0));
+    return change.value != NULL && !spec->undo && strstr(change.key, "store.location") != NULL;
+}
+
+/* The default of many a topic config is the broker config with the prefix "log.". */
+static const char *explain_unknown_config(const struct planner *pl, const struct model_settings *s,
+                                          const char *key)
+{
+    const char *prefixed = TEXT_FORMAT("log.%s", key);
+    return resource_of(pl->spec) == CONFIG_RESOURCE_BROKER &&
+                   find_setting(pl->spec, s, prefixed) != NULL
+               ? arena_printf(&pl->plan->arena, "unknown config name; for brokers it is %s",
+                              prefixed)
+               : "unknown config name";
 }
 
 /* Adds one change of the resource that has the configs `s`. `t` is NULL unless that is a topic. */
@@ -411,7 +424,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
         pl->blocker = row->skip_reason =
             now != NULL  ? "read-only config; edit the broker's config file and restart it"
             : s->loggers ? "unknown logger; see `broker describe --loggers`"
-                         : "unknown config name";
+                         : explain_unknown_config(pl, s, change.key);
         return;
     }
     if (to != NULL && t == NULL && is_barnabasd_config(change.key)) {
@@ -602,6 +615,28 @@ static void plan_confirmed_time(struct action_plan *plan)
               "It has no effect on any other node.");
 }
 
+/* barnabasd gives a topic with three replicas a minimum of 2, unless the cluster has a value. */
+static void warn_default_min_isr(const struct planner *pl)
+{
+    const struct model_healing *h = pl->model->healing;
+    const struct action_row *row =
+        ARRAY_FIND(one, pl->plan->rows, pl->plan->row_count, str_equal(one->topic, MIN_ISR));
+    if (!is_cluster_wide(pl->spec) || row == NULL || row->skip_reason != NULL || h == NULL ||
+        !h->ignores_adding_replicas) {
+        return;
+    }
+    if (row->to_text == NULL) {
+        PLAN_NOTE(pl->plan, "Topics with three replicas in sync get the default minimum of 2, "
+                            "except those that Apache Kafka or 0.13.0 created, or that were "
+                            "created under a minimum from the nodes' files.");
+    } else if (row->from_text == NULL) {
+        PLAN_NOTE(pl->plan,
+                  "Every topic without its own minimum gets %s, also those with three replicas, "
+                  "whose default is 2.",
+                  TEXT_SAFE(row->to_text));
+    }
+}
+
 static void add_warnings(const struct planner *pl, const char *name)
 {
     struct action_plan *plan = pl->plan;
@@ -621,6 +656,14 @@ static void add_warnings(const struct planner *pl, const char *name)
         text_add(plan->notice, "The levels last until the broker restarts.");
     }
     warn_dead_letter_topic(pl);
+    warn_default_min_isr(pl);
+    for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
+        if (e->type == EFFECT_CHANGES_SETTING &&
+            early_response_is_enabled_by(e->key, e->new_value)) {
+            PLAN_NOTE(plan, EARLY_RESPONSE_WARNING);
+            break;
+        }
+    }
     if (has_pattern(pl->spec) && pl->group == NULL && !pl->spec->undo) {
         action_warn_hidden_topics(plan, pl->model);
     }

@@ -53,11 +53,13 @@ static void head(const struct view *v, struct view_head *out)
                                 TEXT_COUNT(h->max_moves_per_broker), TEXT_SIZE(h->max_bytes_per_s))
                   : h->state_reason);
     HEAD_LINE(
-        out, STYLE_DIM, "rebuild after %s: %s   rack: %s   disk over %s%%: %s   fill: %s",
+        out, STYLE_DIM,
+        "rebuild after %s: %s   rack: %s   disk over %s%%: %s   fill: %s   grow: %s",
         TEXT_AGE(MAX(h->rebuild_delay_ms, 0)), healing_mode_name((int)h->modes[HEALING_REBUILD]),
         healing_mode_name((int)h->modes[HEALING_RACK]), TEXT_NUMBER(h->disk_threshold_percent),
         healing_mode_name((int)h->modes[HEALING_DISK]),
-        healing_mode_name((int)h->modes[HEALING_FILL]));
+        healing_mode_name((int)h->modes[HEALING_FILL]),
+        healing_mode_name((int)h->modes[HEALING_GROW]));
     char marks[TEXT_MAX] = "";
     FOR_EACH(mark, h->marks, h->mark_count) {
         text_add(marks, "%s broker %d for %s", marks[0] == '\0' ? "in maintenance:" : ",",

@@ -6,6 +6,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/partition_replay.h"
 #include "console/model/snapshot/storage/tiering.h"
+#include "console/actions/engine/replica_loss.h"
 
 /* Returns the new assignment, preferred leader first. An empty one cancels the reassignment. */
 static struct action_brokers target_of(const struct action_spec *spec)
@@ -228,11 +229,17 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
            (target_of(&a->spec).count == 0 || action_has_target_replicas(p, target_of(&a->spec)));
 }
 
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    replica_loss_poll_topic(scope, spec->topic);
+}
+
 ACTION_KIND(action_reassign) = {
     .name = "move",
     .data_size = sizeof(struct action_brokers),
     .parse = parse,
     .needs.parts = 1u << MODEL_LOG_DIRS,
+    .poll_scope = poll_scope,
     .plan = plan_reassignment,
     .verify = verify,
     .state_label = "replicas",

@@ -11,6 +11,7 @@
 #include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/undo.h"
 #include "console/model/snapshot/healing.h"
+#include "console/actions/engine/replica_loss.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 
@@ -144,6 +145,7 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     scope->parts |= 1u << MODEL_LOG_DIRS;
     scope->all_dir_contents = has_dirs(spec->entry);
+    replica_loss_poll_topic(scope, spec->topic);
 }
 
 static void plan_dirs(struct action_plan *plan, bool undo, const struct model *m,

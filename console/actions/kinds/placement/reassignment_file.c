@@ -17,6 +17,7 @@
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/rebalance.h"
 #include "console/model/snapshot/freshness.h"
+#include "console/actions/engine/replica_loss.h"
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 
@@ -36,6 +37,9 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     scope->parts |= 1u << MODEL_LOG_DIRS;
     scope->all_dir_contents = file_of(spec)->names_dirs;
+    FOR_EACH(e, file_of(spec)->entries, file_of(spec)->count) {
+        replica_loss_poll_topic(scope, e->topic);
+    }
 }
 
 /* Sets the title and reserves the rows. Returns false if the plan lacks the cluster's state. */

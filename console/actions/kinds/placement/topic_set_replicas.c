@@ -1,11 +1,17 @@
 /* Changes a topic's replication factor. */
 #include "console/actions/kinds/kinds.h"
 #include "console/actions/kinds/placement/rebalance.h"
+#include "console/actions/engine/replica_loss.h"
 
 static enum err set_factor(struct action_spec *spec, const char *word, struct err_text *text)
 {
     return action_parse_number(word, "a replication factor", 1, ACTION_MAX_REPLICAS, spec->data,
                                text);
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    replica_loss_poll_topic(scope, spec->topic);
 }
 
 static bool plan_replicas(struct action_plan *plan, const struct action_spec *spec,
@@ -28,5 +34,6 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
 ACTION_KIND(action_topic_replicas) = {.name = "topic-replicas",
                                       .data_size = sizeof(int32_t),
                                       .arguments = {action_spec_set_topic, set_factor},
+                                      .poll_scope = poll_scope,
                                       .plan = plan_replicas,
                                       REBALANCE_OPS};

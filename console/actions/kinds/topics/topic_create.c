@@ -1,5 +1,6 @@
 /* Creates a topic. */
 
+#include "console/actions/kinds/early_response.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/kinds/kinds.h"
@@ -106,6 +107,10 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     } else if (config_list_check_tiering(&t->configs, m, plan)) {
         plan->possible = true;
         config_list_warn_min_isr(&t->configs, replicas, plan->notice);
+        if (ARRAY_ANY(c, t->configs.items, t->configs.count,
+                      early_response_is_enabled_by(c->key, c->value))) {
+            PLAN_NOTE(plan, EARLY_RESPONSE_WARNING);
+        }
     }
     return true;
 }
