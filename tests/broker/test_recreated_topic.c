@@ -5,6 +5,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/messages/txn_offset_commit.h"
@@ -39,7 +40,7 @@ static int stop(void **state UNUSED)
     return 0;
 }
 
-/* Returns the group's "OFFSET@LEADER_EPOCH METADATA". */
+/* Returns the group's "OFFSET@LEADER_EPOCH METADATA", or the partition's error. */
 static const char *stored(int32_t partition)
 {
     struct offset_fetch_request_topic wanted = {wire_str("t"), {&partition, 1}};
@@ -47,7 +48,9 @@ static const char *stored(int32_t partition)
         .group_id = wire_str(group), .topics = {&wanted, 1}, .require_stable = true};
     const struct offset_fetch_response *response = call(WIRE_OFFSET_FETCH, 7, &request);
     const struct offset_fetch_response_partition *found = response->topics.items->partitions.items;
-    assert_int_equal(found->error_code, KAFKA_NONE);
+    if (found->error_code != KAFKA_NONE) {
+        return kafka_error_name(found->error_code);
+    }
     return arena_printf(&f->arena, "%lld@%d %.*s", (long long)found->committed_offset,
                         found->committed_leader_epoch, found->metadata.size, found->metadata.data);
 }
@@ -167,6 +170,38 @@ static void an_admin_tool_may_import_another_clusters_epoch(void **state UNUSED)
     assert_string_equal(commit(0, 100, 1), "100@1 m");
 }
 
+static int start_three_brokers(void **state UNUSED)
+{
+    f = txn_fixture_new(THREE_BROKERS);
+    conn = raw_conn_new(brokers_get(f->cluster, brokers_leader(f->cluster, "__consumer_offsets")));
+    group = "g";
+    assert_string_equal(commit(0, 90, -1), "90@-1 m");
+    return 0;
+}
+
+/* A client repeats the whole request after an error, and reads no partition meanwhile. */
+static void a_newborn_partition_without_a_leader_starts_at_zero(void **state UNUSED)
+{
+    int32_t coordinator = brokers_leader(f->cluster, "__consumer_offsets");
+    int32_t leader = coordinator % THREE_BROKERS + 1;
+    brokers_delete_topic(f->cluster, "t");
+    struct create_topics_request_topic created = {
+        .name = wire_str("t"), .num_partitions = -1, .replication_factor = -1};
+    ITEMS_NEW(&f->arena, created.assignments, 1);
+    *ITEMS_NEW(&f->arena, created.assignments.items->broker_ids, 1) = leader;
+    call(WIRE_CREATE_TOPICS, 7,
+         &(struct create_topics_request){.topics = {&created, 1}, .timeout_ms = 5000});
+    brokers_await_isr(f->cluster, coordinator, "t", 1);
+    assert_string_equal(stored(0), "0@-1 ");
+
+    brokers_kill(f->cluster, leader);
+    assert_string_equal(stored(0), "UNSTABLE_OFFSET_COMMIT");
+    brokers_await_leader(f->cluster, coordinator, "t", false);
+    int64_t asked_us = sim_now_us(f->cluster->sim);
+    assert_string_equal(stored(0), "0@-1 ");
+    assert_true(sim_now_us(f->cluster->sim) - asked_us < 1'000'000);
+}
+
 TEST_MAIN()
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
@@ -178,6 +213,8 @@ TEST_MAIN()
         CASE(a_mirror_topic_is_not_newborn),
         CASE(an_undeleted_topic_keeps_its_old_epochs),
         CASE(an_admin_tool_may_import_another_clusters_epoch),
+        cmocka_unit_test_setup_teardown(a_newborn_partition_without_a_leader_starts_at_zero,
+                                        start_three_brokers, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,8 @@
  * in slices, and reads each partition at a moment of its own.
  *
  * A partition that is newborn for the group (subscriptions.h) and has no offset gives its log start
- * offset. That is not stored, so it is never out of range, and reading it changes nothing.
+ * offset, or 0 while it has no leader. That is not stored, so it does not fall behind retention,
+ * and reading it changes nothing.
  *
  * The response waits until the leadership is confirmed (offset_confirmation.h). */
 #include "broker/coordinator/group/group_internal.h"
@@ -246,6 +247,12 @@ static void find_start(struct coordinator_call *call, int32_t partition, int64_t
     struct fetch *fetch = call->state;
     const struct image_topic *topic = groups_find_topic(fetch->loop.service, fetch->at.topic.name);
     if (subscriptions_is_newborn(fetch->group, topic, partition)) {
+        /* The partition may stay offline for hours. A client repeats the whole request after an
+         * error, so it would read none of its other partitions meanwhile. */
+        if (topic->partitions[partition]->leader < 0) {
+            *offset = 0;
+            return;
+        }
         /* Offset -1 would make a consumer skip. A listing is more useful with it than failed. */
         bool is_listing = fetch->at.requested_count < 0;
         *error = is_listing ? KAFKA_NONE : retry_error(call);
