@@ -36,6 +36,13 @@ static int start_without_holding(void **state UNUSED)
     return 0;
 }
 
+static int start_with_acls(void **state UNUSED)
+{
+    f = group_fixture_new(
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    return 0;
+}
+
 static int stop(void **state UNUSED)
 {
     group_fixture_free(f);
@@ -333,6 +340,82 @@ static void deleting_the_offset_restores_the_groups_setting(void **state UNUSED)
     assert_int_equal(start_of("orders", 4), NO_OFFSET);
 }
 
+/* Returns " TOPIC-PARTITION=OFFSET" for each partition of the group's listing. */
+static const char *listing()
+{
+    const struct offset_fetch_response *response =
+        call(f, WIRE_OFFSET_FETCH, 7,
+             &(struct offset_fetch_request){.group_id = wire_str("g"), .topics.count = -1});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    const char *text = "";
+    FOR_EACH_ITEM(topic, response->topics) {
+        assert_true(topic->partitions.count > 0);
+        FOR_EACH_ITEM(partition, topic->partitions) {
+            text =
+                arena_printf(&f->arena, "%s %.*s-%d=%lld", text, topic->name.size, topic->name.data,
+                             partition->partition_index, (long long)partition->committed_offset);
+        }
+    }
+    return text;
+}
+
+static void a_listing_includes_a_recreated_topic(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    delete_orders();
+    assert_string_equal(listing(), "");
+    create_topic(f, "orders", 2);
+    assert_string_equal(listing(), " orders-0=0 orders-1=0");
+    reload(f);
+    assert_string_equal(listing(), " orders-0=0 orders-1=0");
+    struct offset_delete_request_partition partition = {0};
+    struct offset_delete_request_topic topic = {wire_str("orders"), {&partition, 1}};
+    call(f, WIRE_OFFSET_DELETE, 0, &(struct offset_delete_request){wire_str("g"), {&topic, 1}});
+    assert_string_equal(listing(), "");
+    reload(f);
+    assert_string_equal(listing(), "");
+}
+
+/* The request needs several rounds of questions to the leader, and resumes between the topics. */
+static void a_listing_names_each_topic_once(void **state UNUSED)
+{
+    assert_int_equal(JOIN(f, "a", .regex = "new.*|orders|recent").error, KAFKA_NONE);
+    struct outcome last = JOIN(f, "b");
+    assert_int_equal(commit(f, 9, "b", last.epoch, 0x1), KAFKA_NONE);
+    create_topic(f, "recent", 1);
+    create_topic(f, "news", 300);
+    grow(5);
+    for (int i = 0; i < 4; i++) {
+        wait_ms(f, 5000);
+        assert_int_equal(JOIN(f, "a", .regex = "new.*|orders|recent").error, KAFKA_NONE);
+    }
+    const char *expected = "";
+    for (int i = 0; i < 300; i++) {
+        expected = arena_printf(&f->arena, "%s news-%d=0", expected, i);
+    }
+    assert_string_equal(listing(),
+                        arena_printf(&f->arena, "%s orders-0=7 orders-4=0 recent-0=0", expected));
+    hide(f, ACL_TOPIC, "news");
+    assert_string_equal(listing(), " orders-0=7 orders-4=0 recent-0=0");
+}
+
+/* The offsets' retention is two minutes, and they are checked every 70 seconds. */
+static void an_unsubscribed_topic_leaves_the_listing(void **state UNUSED)
+{
+    struct classic c = new_classic("range");
+    rebalance(&c, ALL);
+    assert_int_equal(commit_as(&c, 0x1), KAFKA_NONE);
+    delete_orders();
+    create_topic(f, "orders", 1);
+    c.topics[0] = wire_str("other");
+    rebalance(&c, 0);
+    assert_string_equal(listing(), " orders-0=0");
+    wait_ms(f, 280'000);
+    assert_string_equal(listed(f), "classic Stable");
+    assert_string_equal(listing(), "");
+    leave(&c);
+}
+
 static void a_leader_may_assign_a_partition_that_the_coordinator_lacks(void **state UNUSED)
 {
     struct classic c = new_classic("range");
@@ -586,6 +669,11 @@ TEST_MAIN()
         CASE(the_beginning_is_the_log_start),
         CASE(a_listing_includes_newborn_partitions),
         CASE(deleting_the_offset_restores_the_groups_setting),
+        CASE(a_listing_includes_a_recreated_topic),
+        UNHELD_CASE(a_listing_includes_a_recreated_topic),
+        cmocka_unit_test_setup_teardown(a_listing_names_each_topic_once, start_with_acls, stop),
+        CASE(an_unsubscribed_topic_leaves_the_listing),
+        UNHELD_CASE(an_unsubscribed_topic_leaves_the_listing),
         CASE(a_leader_may_assign_a_partition_that_the_coordinator_lacks),
         CASE(a_running_member_picks_up_a_topic_within_ten_minutes),
         CASE(a_pattern_picks_up_its_first_topic),

@@ -179,6 +179,16 @@ static int start_three_brokers(void **state UNUSED)
     return 0;
 }
 
+/* Returns the first offset in the listing of the group's only topic. */
+static int64_t listed_offset()
+{
+    const struct offset_fetch_response *listing =
+        call(WIRE_OFFSET_FETCH, 7,
+             &(struct offset_fetch_request){.group_id = wire_str(group), .topics.count = -1});
+    assert_int_equal(listing->topics.count, 1);
+    return listing->topics.items->partitions.items->committed_offset;
+}
+
 /* A client repeats the whole request after an error, and reads no partition meanwhile. */
 static void a_newborn_partition_without_a_leader_starts_at_zero(void **state UNUSED)
 {
@@ -195,11 +205,17 @@ static void a_newborn_partition_without_a_leader_starts_at_zero(void **state UNU
     assert_string_equal(stored(0), "0@-1 ");
 
     brokers_kill(f->cluster, leader);
+    assert_int_equal(listed_offset(), 0);
+    brokers_await_leader(f->cluster, coordinator, "t", false);
+    brokers_start(f->cluster, leader);
+    brokers_await_leader(f->cluster, coordinator, "t", true);
+    brokers_kill(f->cluster, leader);
     assert_string_equal(stored(0), "UNSTABLE_OFFSET_COMMIT");
     brokers_await_leader(f->cluster, coordinator, "t", false);
     int64_t asked_us = sim_now_us(f->cluster->sim);
     assert_string_equal(stored(0), "0@-1 ");
     assert_true(sim_now_us(f->cluster->sim) - asked_us < 1'000'000);
+    assert_int_equal(listed_offset(), 0);
 }
 
 TEST_MAIN()

@@ -188,7 +188,8 @@ class Skip(SkipTest):
         self.assertIn('has been recreated, so the offset has not moved', process.stdout.read())
         self.assertEqual(process.wait(), 1)
         fetched, = self.call('OffsetFetch', 8, Groups=[dict(GroupId=self.group, Topics=None)])['Groups']
-        self.assertEqual(fetched['Topics'], [])
+        # Barnabas lists where the group starts in the new topic, and Kafka lists nothing.
+        self.assertEqual([p for t in fetched['Topics'] for p in t['Partitions'] if p['CommittedOffset'] != 0], [])
 
     def test_size_limit_of_the_dead_letter_topic(self):
         self.stage()

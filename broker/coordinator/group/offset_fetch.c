@@ -35,10 +35,14 @@ struct group_position {
     bool started;
     int32_t epoch;           /* The coordinator epoch of the first slice. */
     uint64_t id_hash;        /* 0 until it is needed. */
-    int32_t requested_count; /* The number of requested topics, or -1 for all that have offsets. */
+    int32_t requested_count; /* The number of requested topics, or -1 for a listing of all. */
     int32_t next_topic;
     struct requested_topic topic;
     int32_t next_partition;
+    /* For a listing: the subscriptions with newborn partitions, sorted by name. */
+    struct wire_str *newborn_names;
+    int32_t newborn_count;
+    int32_t next_newborn;
 };
 
 struct fetch {
@@ -127,59 +131,104 @@ static fetched_offset lookup_offset(struct coordinator_call *call, int32_t parti
     return found;
 }
 
-/* Adds to a topic's listed partitions those that are newborn, so that tools see their lag, and
- * mirrors and backups copy where the group starts. If any is newborn, the last one is. */
-static void add_newborn_partitions(struct coordinator_call *call, const struct image_topic *known)
+/* If any partition is newborn, the last one is. `topic` may be NULL. */
+static bool has_newborn_partitions(const struct group *group, const struct image_topic *topic)
 {
-    struct fetch *fetch = call->state;
-    struct requested_topic *topic = &fetch->at.topic;
-    if (!subscriptions_is_newborn(fetch->group, known, known->partition_count - 1)) {
-        return;
-    }
-    int32_t *partitions = arena_array(call->arena, (size_t)known->partition_count, sizeof(int32_t));
-    topic->partitions = partitions;
-    topic->count = 0;
-    for (int32_t i = 0; i < known->partition_count; i++) {
-        if (is_visible(offsets_find(&fetch->group->offsets, topic->name, i), known) ||
-            subscriptions_is_newborn(fetch->group, known, i)) {
-            partitions[topic->count++] = i;
-        }
-    }
+    return topic != NULL && subscriptions_is_newborn(group, topic, topic->partition_count - 1);
 }
 
-/* Moves to the next topic for which the group has entries. Returns false if there is none. A topic
- * that the client may not describe, or that the response cannot name, gets no partitions. */
-static bool next_stored_topic(struct coordinator_call *call)
+DEFINE_ORDER(compare_names, struct wire_str, wire_str_order(*a, *b))
+
+/* Copies the names, because the subscriptions have no order in which a later slice could resume. */
+static void collect_newborn_names(struct coordinator_call *call)
 {
     struct fetch *fetch = call->state;
-    struct arena *arena = call->arena;
-    struct requested_topic *topic = &fetch->at.topic;
+    struct group_position *at = &fetch->at;
+    struct subscription *entries = fetch->group->subscriptions.entries;
+    HASH_FOREACH(entry, entries) {
+        struct wire_str name = wire_str(entry->topic);
+        if (!has_newborn_partitions(fetch->group, groups_find_topic(fetch->loop.service, name))) {
+            continue;
+        }
+        if (at->newborn_names == NULL) {
+            at->newborn_names = arena_array(call->arena, HASH_COUNT(entries), sizeof name);
+        }
+        at->newborn_names[at->newborn_count++] = coordinator_call_str(call, entry->topic);
+    }
+    ARRAY_SORT(at->newborn_names, (size_t)at->newborn_count, compare_names);
+}
+
+/* Returns the next name, in order, with offsets or newborn partitions, or null if there is none.
+ * Sets *stored to its offsets, which may be NULL. */
+static struct wire_str next_listed_name(struct coordinator_call *call,
+                                        const struct topic_offsets **stored)
+{
+    struct fetch *fetch = call->state;
+    struct group_position *at = &fetch->at;
+    const struct group_offsets *offsets = &fetch->group->offsets;
     int32_t index = -1;
     int32_t unused;
-    if (fetch->group != NULL && fetch->at.next_topic > 0) {
-        offsets_seek(&fetch->group->offsets, topic->name, 0, &index, &unused);
+    if (at->next_topic == 0) {
+        collect_newborn_names(call);
+    } else {
+        offsets_seek(offsets, at->topic.name, 0, &index, &unused);
     }
-    if (fetch->group == NULL || index + 1 == fetch->group->offsets.count) {
-        return false;
+    *stored = index + 1 < offsets->count ? offsets->topics[index + 1] : NULL;
+    if (at->next_newborn < at->newborn_count) {
+        struct wire_str name = at->newborn_names[at->next_newborn];
+        int order = *stored != NULL ? wire_str_order(name, wire_str((*stored)->name)) : -1;
+        if (order <= 0) {
+            *stored = order == 0 ? *stored : NULL;
+            at->next_newborn++;
+            return name;
+        }
     }
-    const struct topic_offsets *stored = fetch->group->offsets.topics[index + 1];
-    *topic = (struct requested_topic){.name = wire_str(arena_strdup(arena, stored->name))};
-    const struct image_topic *known = groups_find_topic(fetch->loop.service, topic->name);
-    if ((known == NULL && call->api_version >= 10) ||
-        !call->may_describe_topic(call, topic->name)) {
-        return true;
-    }
-    int32_t *partitions = arena_array(arena, (size_t)stored->count, sizeof *partitions);
-    for (int32_t j = 0; j < stored->count; j++) {
-        if (is_visible(stored->partitions[j], known)) {
-            partitions[topic->count++] = stored->partitions[j]->partition;
+    return coordinator_call_str(call, *stored != NULL ? (*stored)->name : NULL);
+}
+
+/* Lists the partitions that have an offset or are newborn, so that tools see the lag of both, and
+ * mirrors and backups copy where the group starts. `stored` and `known` may be NULL. */
+static void list_partitions(struct coordinator_call *call, const struct topic_offsets *stored,
+                            const struct image_topic *known)
+{
+    struct fetch *fetch = call->state;
+    struct requested_topic *topic = &fetch->at.topic;
+    int32_t *partitions = NULL;
+    if (has_newborn_partitions(fetch->group, known)) {
+        partitions = arena_array(call->arena, (size_t)known->partition_count, sizeof *partitions);
+        for (int32_t i = 0; i < known->partition_count; i++) {
+            if (is_visible(offsets_find(&fetch->group->offsets, topic->name, i), known) ||
+                subscriptions_is_newborn(fetch->group, known, i)) {
+                partitions[topic->count++] = i;
+            }
+        }
+    } else if (stored != NULL) {
+        partitions = arena_array(call->arena, (size_t)stored->count, sizeof *partitions);
+        for (int32_t i = 0; i < stored->count; i++) {
+            if (is_visible(stored->partitions[i], known)) {
+                partitions[topic->count++] = stored->partitions[i]->partition;
+            }
         }
     }
     topic->partitions = partitions;
-    if (topic->count > 0 && known != NULL) {
-        add_newborn_partitions(call, known);
+}
+
+/* Moves to the next topic of a listing. Returns false if there is none. A topic that the client may
+ * not describe, or that the response cannot name, gets no partitions. */
+static bool next_listed_topic(struct coordinator_call *call)
+{
+    struct fetch *fetch = call->state;
+    const struct topic_offsets *stored = NULL;
+    struct wire_str name = fetch->group != NULL ? next_listed_name(call, &stored) : WIRE_STR_NULL;
+    if (name.size < 0) {
+        return false;
     }
-    topic->topic_id = known != NULL ? known->id : uuid_zero();
+    const struct image_topic *known = groups_find_topic(fetch->loop.service, name);
+    fetch->at.topic =
+        (struct requested_topic){.name = name, .topic_id = known != NULL ? known->id : uuid_zero()};
+    if ((known != NULL || call->api_version < 10) && call->may_describe_topic(call, name)) {
+        list_partitions(call, stored, known);
+    }
     return true;
 }
 
@@ -218,7 +267,7 @@ static bool begin_next_topic(struct coordinator_call *call)
         } else if (call->authorize_topic != NULL) {
             at->topic.error = call->authorize_topic(call, at->topic.name);
         }
-    } else if (at->requested_count >= 0 || !next_stored_topic(call)) {
+    } else if (at->requested_count >= 0 || !next_listed_topic(call)) {
         return false;
     }
     at->next_topic++;
@@ -253,8 +302,10 @@ static void find_start(struct coordinator_call *call, int32_t partition, int64_t
             *offset = 0;
             return;
         }
-        /* Offset -1 would make a consumer skip. A listing is more useful with it than failed. */
+        /* If the leader does not answer, a consumer asks again. A listing gets offset 0, because
+         * with -1 a backup would drop the group's start. */
         bool is_listing = fetch->at.requested_count < 0;
+        *offset = is_listing ? 0 : -1;
         *error = is_listing ? KAFKA_NONE : retry_error(call);
         log_starts_request(&fetch->starts, topic, partition, !is_listing, offset, error);
     } else if (subscriptions_is_ahead_of_image(fetch->group, fetch->at.topic.name, partition)) {

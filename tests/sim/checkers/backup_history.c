@@ -514,6 +514,18 @@ static void add_earlier_groups(struct backup_cluster *newest, const struct backu
     }
 }
 
+/* An offset ends with its topic. Offset 0 may be the group's start in a newborn partition, which
+ * also ends when the topic is undeleted and so loses its birth. The undelete workload never commits
+ * that offset. */
+static bool has_ended(const struct simulation *run, const struct backup_cluster_offset *offset)
+{
+    const struct image *image = checker_committed_image(run->checker);
+    const struct image_partition *partition =
+        image_partition_of(image, &offset->topic_id, offset->partition);
+    return image_topic_by_id(image, &offset->topic_id) == NULL ||
+           (offset->offset == 0 && partition != NULL && partition->birth_ms == 0);
+}
+
 static void check_cluster_description(struct simulation *run)
 {
     struct backup_history *history = &run->disaster->history;
@@ -526,8 +538,7 @@ static void check_cluster_description(struct simulation *run)
     }
     FOR_EACH_ITEM(group, history->cluster.groups) {
         FOR_EACH_ITEM(offset, group->offsets) {
-            if (image_topic_by_id(checker_committed_image(run->checker), &offset->topic_id) !=
-                    NULL &&
+            if (!has_ended(run, offset) &&
                 described_offset(&newest, group->group_id, &offset->topic_id, offset->partition) <
                     0 &&
                 !exempt(EXEMPT_LOST_GROUP_STATE,
