@@ -155,10 +155,8 @@ static void answer_round(int members, int64_t committed, enum kafka_error code)
     struct offset_fetch_response_group_topic t = {.partitions = {&p, 1}};
     struct offset_fetch_response_group g = {.topics = {&t, 1}};
     respond(WIRE_DESCRIBE_GROUPS, &(struct describe_groups_response){.groups = {&described, 1}});
-    if (members == 0) {
-        struct metadata_response_topic topic = {.topic_id = action.plan.rows->topic_id};
-        respond(WIRE_METADATA, &(struct metadata_response){.topics = {&topic, 1}});
-    }
+    struct metadata_response_topic topic = {.topic_id = action.plan.rows->topic_id};
+    respond(WIRE_METADATA, &(struct metadata_response){.topics = {&topic, 1}});
     assert_true(((const struct offset_fetch_request *)sent.body)->require_stable);
     respond(WIRE_OFFSET_FETCH, &(struct offset_fetch_response){.groups = {&g, 1}});
 }

@@ -170,8 +170,8 @@ static void read_offset(struct waiter *w)
     admin_client_send(w->step->client, cluster_coordinator(w->options.group), &request);
 }
 
-/* A group without a commit has the same offset, none, in a recreated topic. The commit names the
- * topic, so it would pass over new records of which there is no copy. */
+/* The group's offset does not reveal a recreated topic: it may be none or 0 in both. The commit
+ * names the topic, so it would pass over new records of which there is no copy. */
 static void on_topic(void *ctx, const struct client_result *result)
 {
     struct waiter *w = ctx;
@@ -216,10 +216,6 @@ static void on_described(void *ctx, const struct client_result *result)
     w->members = wire_value_count(wire_value_field(group, "members"));
     text_format(w->obstacle, "group %.100s still has %d member%s", w->options.group, w->members,
                 text_plural(w->members));
-    if (w->members != 0) {
-        read_offset(w);
-        return;
-    }
     struct client_request request =
         client_request_of(WIRE_METADATA, w->metadata_body, ADMIN_TIMEOUT_MS, on_topic, w);
     request.min_version = MIN_METADATA_VERSION;
