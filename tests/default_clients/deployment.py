@@ -16,6 +16,7 @@ TOPIC_ALREADY_EXISTS, INVALID_PARTITIONS = 36, 37
 LEAD_IN_RECORDS = 30
 CLUSTER_TIMEOUT_S = 180
 STALL_TIMEOUT_S = 120  # Longer than every client's request timeout and session timeout together.
+DISCOVERY_TIMEOUT_S = 10  # For added partitions, which a running consumer may not look for within five minutes.
 ERROR_TIMEOUT_S = 15  # How long an operator watches a client that reports errors, before restarting it.
 
 
@@ -28,6 +29,7 @@ class Deployment:
         """Starts the nodes. Their logs and those of the clients go to the folder `output`."""
         self.cluster, self.output, self.clients = cluster, output, []
         self.numbers = itertools.count(1)  # For markers, and for the records that the test itself writes.
+        self.grown_topics = set()  # The topics that have got more partitions since the last drain().
         for node in cluster.brokers:
             node.log_dir = output / f'node{node.node_id}'
             node.log_dir.mkdir(parents=True, exist_ok=True)
@@ -64,6 +66,8 @@ class Deployment:
         request = [{'Name': topic, 'Count': count, 'Assignments': None}]
         (result,) = self.call('CreatePartitions', 1, Topics=request, TimeoutMs=30000)['Results']
         assert result['ErrorCode'] in (0, INVALID_PARTITIONS), result
+        if result['ErrorCode'] == 0:
+            self.grown_topics.add(topic)
         wait_for(f'{count} partitions of {topic}', lambda: len(self.partitions(topic)) == count)
 
     def wait_in_sync(self):
@@ -148,36 +152,40 @@ class Deployment:
         self.traffic.is_on = True
         wait_for('acknowledgements for every producer', are_all_writing, STALL_TIMEOUT_S)
 
-    def wait_for_programs(self, role, is_done, restart_after_s, may_fail_loudly):
-        """Polls is_done(client), and restarts the `role` of each client that takes too long, once."""
-        deadlines = dict.fromkeys(self.clients, time.monotonic() + STALL_TIMEOUT_S)
+    def wait_for_programs(self, role, is_done, may_fail_loudly):
+        """Polls is_done(client). Restarts the `role` of a client that takes too long, and the second time gives up."""
         started, restarted = time.monotonic(), set()
+        deadlines = dict.fromkeys(self.clients, started + STALL_TIMEOUT_S)
         while deadlines := {client: deadline for client, deadline in deadlines.items() if not is_done(client)}:
             now = time.monotonic()
-            for client, deadline in deadlines.items():
-                program, is_late = getattr(client, role), now > deadline
-                if client in restarted:
-                    assert not is_late, f'the {role} of {client.topic} does not work; see {program.log_path}'
-                    continue
+            for client, deadline in list(deadlines.items()):
+                program = getattr(client, role)
                 is_loud = may_fail_loudly and program.has_reported_error and now > started + ERROR_TIMEOUT_S
-                if is_late or is_loud or now > started + restart_after_s:
-                    progress(f'  restarting the {role} of {client.topic}')
-                    client.restart(program, is_stalled=is_late and not is_loud)
-                    restarted.add(client)
-                    deadlines[client] = time.monotonic() + STALL_TIMEOUT_S
+                may_lack_partitions = role == 'consumer' and client.topic in self.grown_topics
+                is_unaware = may_lack_partitions and now > started + DISCOVERY_TIMEOUT_S
+                has_reason = client not in restarted and (is_loud or is_unaware)
+                if not has_reason and now < deadline:
+                    continue
+                progress(f'  restarting the {role} of {client.topic}')
+                client.restart(program, is_stalled=not has_reason)
+                deadlines[client] = time.monotonic() + STALL_TIMEOUT_S
+                if client in restarted:
+                    del deadlines[client]
+                restarted.add(client)
             time.sleep(0.5)
 
-    def drain(self, restart_consumers_after_s=float('inf'), may_fail_loudly=False):
+    def drain(self, may_fail_loudly=False):
         """Stops the traffic, and waits until every record is answered and each group has reached its topic's end."""
         self.traffic.is_on = False
-        self.wait_for_programs('producer', Client.probe_producer, float('inf'), may_fail_loudly)
+        self.wait_for_programs('producer', Client.probe_producer, may_fail_loudly)
         first_marker = next(self.numbers)
 
         def is_at_end(client):
             """A consumer that resets its offset skips markers too, so each call writes new ones."""
             return all(client.last_markers[partition] > first_marker for partition in self.write_markers(client))
 
-        self.wait_for_programs('consumer', is_at_end, restart_consumers_after_s, may_fail_loudly)
+        self.wait_for_programs('consumer', is_at_end, may_fail_loudly)
+        self.grown_topics.clear()
 
     def read_values(self, topic):
         """Returns the values of all partitions that have a leader, without the markers."""

@@ -46,7 +46,7 @@ def run_step(deployment, step):
     step.run(deployment)
     deployment.traffic.is_on = True
     time.sleep(LEAD_OUT_S)
-    deployment.drain(step.restart_consumers_after_s, may_fail_loudly=step.kind is Kind.RECREATION)
+    deployment.drain(may_fail_loudly=step.kind is Kind.RECREATION)
 
 
 def format_table(header, rows):

@@ -2,7 +2,6 @@
 
 import collections
 import dataclasses
-import math
 import shutil
 import signal
 import time
@@ -102,7 +101,6 @@ def lose_disk(deployment, node):
 class Step:
     kind: Kind
     run: Callable
-    restart_consumers_after_s: float = math.inf  # For a change that a running consumer need not notice soon.
 
 
 def fault_step(inject, hits_controller=False):
@@ -118,12 +116,13 @@ def fault_step(inject, hits_controller=False):
 STEPS = {
     'leader-moves': Step(Kind.PLANNED, move_leaders),
     'rolling-restart': Step(Kind.PLANNED, restart_all_nodes),
-    'added-partitions': Step(Kind.PLANNED, add_partitions, restart_consumers_after_s=10),
+    'added-partitions': Step(Kind.PLANNED, add_partitions),
     'kill': fault_step(kill),
     'kill-controller': fault_step(kill, hits_controller=True),
     'freeze': fault_step(freeze),
     'isolate': fault_step(isolate),
     'isolate-controller': fault_step(isolate, hits_controller=True),
-    'recreated-topic': Step(Kind.RECREATION, recreate_topics),
     'lost-disk': fault_step(lose_disk),
+    # Apache Kafka can leave a group unable to read this topic, which would spoil the counts of later steps.
+    'recreated-topic': Step(Kind.RECREATION, recreate_topics),
 }
