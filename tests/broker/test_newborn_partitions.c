@@ -368,8 +368,8 @@ static void a_listing_includes_a_recreated_topic(void **state UNUSED)
     assert_string_equal(listing(), " orders-0=0 orders-1=0");
     reload(f);
     assert_string_equal(listing(), " orders-0=0 orders-1=0");
-    struct offset_delete_request_partition partition = {0};
-    struct offset_delete_request_topic topic = {wire_str("orders"), {&partition, 1}};
+    struct offset_delete_request_partition partitions[] = {{0}, {1}};
+    struct offset_delete_request_topic topic = {wire_str("orders"), {partitions, 2}};
     call(f, WIRE_OFFSET_DELETE, 0, &(struct offset_delete_request){wire_str("g"), {&topic, 1}});
     assert_string_equal(listing(), "");
     reload(f);
@@ -414,6 +414,19 @@ static void an_unsubscribed_topic_leaves_the_listing(void **state UNUSED)
     assert_string_equal(listed(f), "classic Stable");
     assert_string_equal(listing(), "");
     leave(&c);
+}
+
+static void deleting_one_offset_skips_no_other_partition(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    grow(6);
+    struct offset_delete_request_partition partitions[] = {{4}, {5}};
+    struct offset_delete_request_topic topic = {wire_str("orders"), {partitions, 1}};
+    call(f, WIRE_OFFSET_DELETE, 0, &(struct offset_delete_request){wire_str("g"), {&topic, 1}});
+    assert_int_equal(start_of("orders", 5), 0);
+    topic.partitions.count = 2;
+    call(f, WIRE_OFFSET_DELETE, 0, &(struct offset_delete_request){wire_str("g"), {&topic, 1}});
+    assert_int_equal(start_of("orders", 5), NO_OFFSET);
 }
 
 static void a_leader_may_assign_a_partition_that_the_coordinator_lacks(void **state UNUSED)
@@ -674,6 +687,7 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(a_listing_names_each_topic_once, start_with_acls, stop),
         CASE(an_unsubscribed_topic_leaves_the_listing),
         UNHELD_CASE(an_unsubscribed_topic_leaves_the_listing),
+        CASE(deleting_one_offset_skips_no_other_partition),
         CASE(a_leader_may_assign_a_partition_that_the_coordinator_lacks),
         CASE(a_running_member_picks_up_a_topic_within_ten_minutes),
         CASE(a_pattern_picks_up_its_first_topic),

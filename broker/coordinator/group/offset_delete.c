@@ -161,14 +161,33 @@ struct offset_deletion {
     enum kafka_error error;
 };
 
-/* The partition's offset, or its start as a newborn partition, is being deleted. */
-static void forget_birth(struct offset_deletion *d, const struct image_topic *topic,
-                         int32_t partition)
+/* Ends the topic's newborn state if the request names a newborn partition. That state is one for
+ * the whole topic, so it stays while the group has yet to read another newborn partition, whose
+ * records it would otherwise skip. `topic` may be NULL. */
+static void forget_births(struct offset_deletion *d, const struct offset_delete_request_topic *in,
+                          const struct image_topic *topic)
 {
-    if (d->error == KAFKA_NONE && subscriptions_is_newborn(d->group, topic, partition)) {
-        subscriptions_forget_births(&d->batch, d->group, topic);
-        d->error = coordinator_append(&d->batch);
+    if (d->error != KAFKA_NONE ||
+        !ARRAY_ANY(item, in->partitions.items, in->partitions.count,
+                   subscriptions_is_newborn(d->group, topic, item->partition_index))) {
+        return;
     }
+    AUTO_FREE bool *is_named = mem_zalloc((size_t)topic->partition_count * sizeof *is_named);
+    FOR_EACH_ITEM(item, in->partitions) {
+        if (item->partition_index >= 0 && item->partition_index < topic->partition_count) {
+            is_named[item->partition_index] = true;
+        }
+    }
+    for (int32_t i = 0; i < topic->partition_count; i++, d->examined++) {
+        const struct committed_offset *offset = offsets_find(&d->group->offsets, in->name, i);
+        bool is_unread =
+            offset == NULL || !offset->has_value || held_offsets_is_hidden(offset, topic);
+        if (!is_named[i] && is_unread && subscriptions_is_newborn(d->group, topic, i)) {
+            return;
+        }
+    }
+    subscriptions_forget_births(&d->batch, d->group, topic);
+    d->error = coordinator_append(&d->batch);
 }
 
 /* Returns false if the slice ends within the topic. */
@@ -180,13 +199,13 @@ static bool delete_partitions(struct offset_deletion *d,
     if (d->partition_index == 0) {
         out->name = in->name;
         ALLOC_ITEMS(d->call->arena, out->partitions, in->partitions.count);
+        forget_births(d, in, in_use ? NULL : topic);
     }
     for (; d->partition_index < in->partitions.count; d->partition_index++) {
-        if (d->examined++ >= OFFSETS_PER_SLICE) {
+        if (d->examined++ >= OFFSETS_PER_SLICE && d->partition_index > 0) {
             return false;
         }
         int32_t partition = in->partitions.items[d->partition_index].partition_index;
-        forget_birth(d, in_use ? NULL : topic, partition);
         struct committed_offset *offset =
             in_use || d->group == NULL ? NULL
                                        : offsets_find(&d->group->offsets, in->name, partition);
