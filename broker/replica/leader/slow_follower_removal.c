@@ -70,11 +70,12 @@ static void remove_from_isr(struct replica *replica, struct follower *follower)
     bool warns = logger_limit_is_first(&manager->follower_watch.warning, now_ms, lag_time_ms);
     replica_log_line(replica, warns ? LOGGER_WARN : LOGGER_INFO,
                      "%s-%d: shrinking the ISR: broker %d has held up writes for %lld ms (fetch "
-                     "offset %lld, log end offset %lld), and rejoins when it has kept up for %d "
-                     "times replica.lag.time.max.ms; check its disk and its network",
+                     "offset %lld, log end offset %lld), and rejoins when it has kept up for %.0f "
+                     "s; check its disk and its network",
                      replica->topic, replica->key.partition, follower->id,
                      (long long)follower_lag_ms(replica, follower), (long long)follower->end,
-                     (long long)log_end(replica->log), follower->probation_factor);
+                     (long long)log_end(replica->log),
+                     follower->probation_factor * ((double)lag_time_ms / 1000));
     isr_propose_removal(replica, follower->id);
 }
 
