@@ -215,12 +215,13 @@ class Prometheus(unittest.TestCase):
             else:
                 self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
             served.setdefault(name, set()).update(labels - {'clientid'})  # An alias adds that label.
-        # See test_damage.py, console/test_disk_limit.py, interop/test_client_telemetry.py, broker/test_scrape.c,
+        # See test_damage.py, console/test_disk_limit.py, console/test_unconfirmed_offsets.py, interop/test_client_telemetry.py, broker/test_scrape.c,
         # broker/test_mirror_reports.c, broker/test_share_deliveries.c and broker/test_tiered_statistics.c.
         for name in ('barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total', 'barnabas_share_group_lag',
                      'barnabas_share_group_records_total', 'barnabas_share_group_oldest_unfinished_seconds', 'barnabas_consumergroup_rebalances_total',
                      'barnabas_consumergroup_stalled_partitions', 'barnabas_partition_hanging_transaction', 'barnabas_backup_overdue_partitions',
                      'barnabas_backup_unverified_partitions', 'barnabas_backup_loss_partitions', 'barnabas_log_dir_at_limit',
+                     'barnabas_consumergroup_offsets_unconfirmed',
                      *(name for name in DOCUMENTED if name.startswith('barnabas_mirror_'))):
             served[name] = DOCUMENTED[name]
         self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)

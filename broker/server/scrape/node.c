@@ -107,7 +107,7 @@ static void add_broker(struct scrape *scrape)
     samples_add(out, METRIC_BROKER_STATE, NULL, broker_state(broker));
     add_broker_info(broker, out);
     scrape_add_traffic(scrape, NULL, &totals[METRIC_MESSAGES_IN]);
-    add_counters(broker, out, METRIC_REPLICATION_BYTES_IN, METRIC_HANDOVER_ELECTIONS);
+    add_counters(broker, out, METRIC_REPLICATION_BYTES_IN, METRIC_FORWARDED_BATCHES_DROPPED);
     samples_add(out, METRIC_CONSOLE_BYTES_OUT, NULL, totals[METRIC_CONSOLE_BYTES_OUT]);
     samples_add(out, METRIC_OVERDUE_FETCHES, NULL, totals[METRIC_OVERDUE_FETCHES]);
     samples_add(out, METRIC_FETCH_SESSION_EVICTIONS, NULL, totals[METRIC_FETCH_SESSION_EVICTIONS]);
