@@ -150,7 +150,12 @@ def test_writes_that_time_out_are_not_called_rejected():
         admin.call('CreateTopics', 5, TimeoutMs=30000, Topics=[dict(Name='meters', NumPartitions=-1, ReplicationFactor=-1,
                                                                     Assignments=[dict(PartitionIndex=0, BrokerIds=[1, 2])])])
     cluster.wait_in_sync('meters', 1, replicas=2)
-    with repeating(producer(cluster.broker(1), 'gateway', 'meters', batch(1, 10), timeout_ms=1)):
+    ids = itertools.count(1)
+
+    def write():  # A batch without a producer id would wait past its timeout.
+        producer(cluster.broker(1), 'gateway', 'meters', batch_of([b'x'], idempotent_producer=(next(ids), 0)), timeout_ms=1)()
+
+    with repeating(write):
         done = check_until(cluster.broker(1), 'writes timing out for client gateway', 'may be stored', 'duplicates')
     assert 'rejected' not in done.stdout
     assert 'timed-out write' in console(cluster.broker(1), 'client', 'list', '--failures').stdout

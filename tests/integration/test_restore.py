@@ -24,7 +24,7 @@ CONFLICT = 'lacks the committed offsets'
 class Restore(unittest.TestCase):
     def begin(self, *settings, partitions=1, dedicated=True):
         self.cluster = Cluster(4 if dedicated else 3, 'broker.heartbeat.interval.ms=200', 'broker.session.timeout.ms=4000',
-                               'replica.fetch.backoff.ms=100', 'auto.leader.rebalance.enable=false', *settings)
+                               'replica.fetch.backoff.ms=100', 'auto.leader.rebalance.enable=false', 'min.insync.replicas=1', *settings)
         self.addCleanup(self.cluster.close)
         self.nodes = self.cluster.brokers[:3]
         if dedicated:
