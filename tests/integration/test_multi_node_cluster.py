@@ -176,7 +176,7 @@ class GrowingCluster(unittest.TestCase):
     """A single node to which brokers are added."""
 
     @pytest.mark.slow
-    def test_internal_topic_is_reported_until_it_has_replicas_and_a_duplicate_exits(self):
+    def test_an_internal_topic_gets_a_replica_and_a_duplicate_exits(self):
         servers = Cluster(1, 'offsets.topic.num.partitions=2').start()
         self.addCleanup(servers.close)
         first, = servers.brokers
@@ -193,11 +193,7 @@ class GrowingCluster(unittest.TestCase):
         first.kcat('-P', '-t', 't', data=b'a\n')
         first.kcat('-G', 'g', '-X', 'auto.offset.reset=earliest', '-e', 't')
         new_broker().start()
-        remedy = 'barnabas topic alter __consumer_offsets --replication-factor 2'
-        first.wait_log(remedy)
-        self.assertIn(remedy, servers.until('a warning', lambda: (done := check()).returncode == 1 and done.stdout))
-        servers.command('cluster', 'check', '--wait', '--timeout', '60')
-        servers.command(*remedy.split()[1:])
+        servers.wait_in_sync('__consumer_offsets', 2, replicas=2)
         servers.until('no warning', lambda: check().returncode == 0)
 
         duplicate = new_broker().start(wait=False)
