@@ -4,7 +4,7 @@
  * - Each partition commits records again within the scenario's limit.
  * - No ISR falls below min.insync.replicas, and neither leaders nor ISRs flap, although the leader
  *   rebalance runs every second.
- * - Slowness alone never leaves an ISR with one member.
+ * - A follower that holds up writes leaves the ISR, but slowness never leaves only one member.
  * - No broker reports a link as down that works, even after a stall of its own.
  * - The link probes report each lasting fault and its end, and keep to their rate.
  *
@@ -25,6 +25,7 @@ struct partition_watch {
     int isr_expansions;
     int64_t high_watermark;
     int64_t waiting_since_us; /* 0 unless the leader has uncommitted records. */
+    int64_t held_since_us;    /* 0 unless is_held_by_one_follower(). */
 };
 
 struct link_checker {
@@ -82,6 +83,19 @@ static void cut_link(struct link_checker *c)
 {
     block_connections(c, c->victim, c->other, SIM_ALL_PORTS);
     block_connections(c, c->other, c->victim, SIM_ALL_PORTS);
+}
+
+static int32_t isolated_id;
+
+static void isolate_victim(struct link_checker *c)
+{
+    isolated_id = c->victim->id;
+    FOR_EACH_MUTABLE(server, c->run->servers, c->run->server_count) {
+        if (server != c->victim) {
+            block_connections(c, c->victim, server, SIM_ALL_PORTS);
+            block_connections(c, server, c->victim, SIM_ALL_PORTS);
+        }
+    }
 }
 
 static void block_one_follower(struct link_checker *c)
@@ -163,6 +177,7 @@ static const struct scenario scenarios[] = {
     {"a follower fetches rarely", slow_victims_fetches, 4500, 1, 0, 0, true, false},
     {"the ISR needs the slow follower", slow_victims_fetches, UNLIMITED, 1, 0, 3, true, false},
     {"all followers fetch rarely", slow_all_fetches, UNLIMITED, ANY, ANY, 1, true, false},
+    {"a broker reaches only its clients", isolate_victim, 9000, 1, 0, 0, true, false},
 };
 
 static const struct scenario *scenario_of(const struct simulation *run)
@@ -181,6 +196,11 @@ void link_faults_configure(struct simulation *run)
 bool link_faults_has_acks_one(const struct simulation *run)
 {
     return scenario_of(run)->has_acks_one;
+}
+
+int32_t link_faults_isolated_broker(const struct simulation *run)
+{
+    return run->link_faults ? isolated_id : 0;
 }
 
 /* Returns the most recent metadata of the partition that any server has, or NULL. */
@@ -217,6 +237,41 @@ static int64_t update_wait(struct link_checker *c, struct partition_watch *watch
     return watch->waiting_since_us == 0 ? 0 : now_us - watch->waiting_since_us;
 }
 
+/* Returns true if writes wait for the one slow member of an ISR that can spare it. */
+static bool is_held_by_one_follower(const struct link_checker *c, const struct replica *leader)
+{
+    enum { SLOW_MS = 3000, PROMPT_MS = 1000 };
+    if (leader == NULL || leader->role != REPLICA_LEADER || leader->isr.change != ISR_STEADY ||
+        leader->handover_cause != HANDOVER_NONE) {
+        return false;
+    }
+    int32_t slow = 0;
+    int32_t prompt = 1;
+    FOR_EACH_ITEM(follower, leader->followers) {
+        if (isr_has(leader, follower->id)) {
+            int64_t lag_ms = follower_lag_ms(leader, follower);
+            slow += lag_ms >= SLOW_MS && follower->end < replica_local_end(leader);
+            prompt += lag_ms < PROMPT_MS && follower->fault == FOLLOWER_NO_FAULT;
+        }
+    }
+    return slow > 0 && prompt >= MAX(c->run->config.min_insync, 2);
+}
+
+static void check_slow_follower(struct link_checker *c, struct partition_watch *watch,
+                                const struct replica *leader)
+{
+    enum { REACTION_US = 1200000 };
+    int64_t now_us = sim_now_us(c->run->sim);
+    if (!is_held_by_one_follower(c, leader)) {
+        watch->held_since_us = 0;
+    } else if (watch->held_since_us == 0) {
+        watch->held_since_us = now_us;
+    } else if (now_us - watch->held_since_us > REACTION_US) {
+        report_violation(&c->run->status, "%s: %s-%d keeps a follower that holds up writes",
+                         c->scenario->name, leader->topic, leader->key.partition);
+    }
+}
+
 static void check_partition(struct link_checker *c, int part)
 {
     const struct scenario *scenario = c->scenario;
@@ -235,9 +290,10 @@ static void check_partition(struct link_checker *c, int part)
     watch->leader = partition->leader;
     watch->isr_count = partition->isr.count;
     const struct server *leader = watch->leader > 0 ? &c->run->servers[watch->leader - 1] : NULL;
-    int64_t wait_us = update_wait(
-        c, watch,
-        leader != NULL ? replicas_find(leader->broker->replicas, &topic_id, index) : NULL);
+    const struct replica *replica =
+        leader != NULL ? replicas_find(leader->broker->replicas, &topic_id, index) : NULL;
+    check_slow_follower(c, watch, replica);
+    int64_t wait_us = update_wait(c, watch, replica);
     const char *violation = NULL;
     if (scenario->commit_limit_ms != UNLIMITED && wait_us > scenario->commit_limit_ms * 1000) {
         violation = "has committed nothing for too long";
@@ -347,6 +403,7 @@ static void heal(const struct link_checker *c)
             }
         }
     }
+    isolated_id = 0;
     set_sync_latency(c->victim, 1);
     FOR_EACH(server, c->run->servers, c->run->broker_count) {
         set_fetch_wait(server, 500, 1);

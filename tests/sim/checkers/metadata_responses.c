@@ -6,6 +6,7 @@
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/metadata.h"
+#include "tests/sim/checkers/link_faults.h"
 
 #define IDS(array) ((struct image_ids){(array).items, (array).count})
 
@@ -19,7 +20,7 @@ static struct refused_writer {
     const struct api_context *api;
     int64_t detected_ms; /* Tells this isolation from a later one. */
     char host[sizeof((struct env_peer){}).host];
-    int64_t refused_us;
+    int64_t refused_ms;
 } refused;
 
 void metadata_responses_observe(struct simulation *run)
@@ -32,18 +33,21 @@ static void note_refused_writer(const struct request *request)
 {
     refused = (struct refused_writer){.api = request->api,
                                       .detected_ms = request->api->replicas->isolation.detected_ms,
-                                      .refused_us = sim_now_us(observed->sim)};
+                                      .refused_ms = env_now_ms(request->api->env)};
     memcpy(refused.host, request->context.peer.host, sizeof refused.host);
 }
 
-/* An isolation may begin between the turns of a large request. */
+/* An isolation may begin between the turns of a request, so this checks only a lasting one. */
 static bool must_redirect(const struct request *request, const struct uuid *topic_id, int32_t index)
 {
-    enum { REDIRECT_US = 5000000 };
+    enum { REDIRECT_MS = 5000 };
     struct replica_manager *replicas = request->api->replicas;
-    return request->api == refused.api && request->image == NULL && refused.detected_ms >= 0 &&
+    return request->api == refused.api &&
+           link_faults_isolated_broker(observed) == request->api->broker_id &&
+           refused.detected_ms >= 0 &&
+           request->arrived_ms > MAX(refused.refused_ms, refused.detected_ms + REDIRECT_MS) &&
            replicas->isolation.detected_ms == refused.detected_ms &&
-           sim_now_us(observed->sim) < refused.refused_us + REDIRECT_US &&
+           request->arrived_ms < refused.refused_ms + REDIRECT_MS &&
            strcmp(request->context.peer.host, refused.host) == 0 &&
            replicas_leader_is_isolated(replicas, topic_id, index);
 }

@@ -13,6 +13,7 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/messages/init_producer_id.h"
+#include "common/wire/messages/metadata.h"
 #include "common/wire/messages/produce.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
@@ -321,6 +322,18 @@ static struct call *new_request(struct producer *p)
     return call;
 }
 
+static void ignore_response(struct call *call UNUSED, const struct client_result *result UNUSED)
+{
+}
+
+/* checkers/metadata_responses.c examines the response. */
+static void ask_for_metadata(struct producer *p, int32_t broker_id)
+{
+    struct call *call = call_new(p->actor.client, WIRE_METADATA, 13, ignore_response, p);
+    ((struct metadata_request *)call->body)->topics.count = -1;
+    call_send(call, cluster_broker(broker_id), TIMEOUT_MS, sim_now_us(p->actor.simulation->sim));
+}
+
 /* Sends a Produce request to one broker, with the next batch of each partition that it leads.
  * Returns false if no batch was ready. */
 static bool send_round(struct producer *p)
@@ -347,6 +360,13 @@ static bool send_round(struct producer *p)
     }
     if (call == NULL) {
         return false;
+    }
+    /* A client that ignores leader epochs keeps returning to an isolated leader. */
+    int32_t isolated_id = link_faults_isolated_broker(p->actor.simulation);
+    if (isolated_id > 0 && !p->idempotent && random_chance(p->actor.simulation, 20)) {
+        leader = isolated_id;
+    } else if (isolated_id > 0 && !p->idempotent && random_chance(p->actor.simulation, 20)) {
+        ask_for_metadata(p, isolated_id);
     }
     ((struct sent *)call->extra)->broker_id = leader;
     call_send(call, cluster_broker(leader), TIMEOUT_MS, sim_now_us(p->actor.simulation->sim));
