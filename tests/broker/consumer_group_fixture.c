@@ -104,8 +104,11 @@ struct outcome send_heartbeat(struct group_fixture *f,
         const struct consumer_group_heartbeat_response_topic *topic =
             &r->assignment->topic_partitions.items[i];
         for (int32_t j = 0; j < topic->partitions.count; j++) {
-            out.partitions |= (uuid_equal(&topic->topic_id, &f->orders) ? 1 : OTHER_TOPIC)
-                              << topic->partitions.items[j];
+            enum { PARTITION_BITS = 20 }; /* Further partitions do not fit into the mask. */
+            if (topic->partitions.items[j] < PARTITION_BITS) {
+                out.partitions |= (uuid_equal(&topic->topic_id, &f->orders) ? 1 : OTHER_TOPIC)
+                                  << topic->partitions.items[j];
+            }
         }
     }
     /* Errors and leaves carry the interval 0. */

@@ -163,6 +163,7 @@ static void test_rejoin_delay_doubles_with_each_recurrence(void **state)
     (void)state;
     struct three_brokers *t = three_brokers_new(5, THREE_BROKERS);
     brokers_create_topic(t, "t");
+    brokers_respond_early(t, "t"); /* A follower that holds up writes also has a probation. */
     brokers_produce(t, "t", 1);
     int32_t leader = brokers_leader(t, "t");
     assert_in_range(hang_follower(t, leader, leader % 3 + 1), 5, 8);
