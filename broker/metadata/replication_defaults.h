@@ -1,4 +1,4 @@
-/* What the controller has chosen for a topic because nobody else did: STORED_REPLICATION_DEFAULTS.
+/* The defaults that the controller has chosen for a topic: STORED_REPLICATION_DEFAULTS.
  *
  * A topic without a row, such as one that 0.13.0 or Kafka created, keeps its replicas and its
  * minimum ISR. controller/topics/default_replication.h has the rules. Threading is as in image.h.

@@ -87,7 +87,7 @@ int32_t default_replication_find_min_isr(const struct controller *controller,
                : 0;
 }
 
-/* Sets the factor if nobody has chosen it. Returns the factor for the topic's row. */
+/* Sets the factor unless it was chosen. Returns the factor for the topic's row. */
 static int32_t apply_factor(const struct controller *controller,
                             const struct replication_choices *choices, const char *name,
                             struct create_topics_request_topic *topic)
@@ -112,7 +112,7 @@ static int32_t apply_factor(const struct controller *controller,
     return is_internal && topic->replication_factor == wanted ? wanted : 0;
 }
 
-/* Adds the minimum if nobody has chosen it. Returns the minimum for the topic's row. */
+/* Adds the minimum unless it was chosen. Returns the minimum for the topic's row. */
 static int32_t apply_min_isr(const struct controller *controller,
                              const struct replication_choices *choices, const char *name,
                              struct create_topics_request_topic *topic, struct arena *arena)

@@ -1,4 +1,4 @@
-/* The replication factor and the minimum ISR of a topic for which nobody has chosen them.
+/* The replication factor and the minimum ISR of a topic for which no operator has set them.
  *
  * Happy path: a new topic gets three replicas and a minimum of two. The minimum is an ordinary
  * topic config, so that Kafka and 0.13.0 apply it too, and a row (metadata/replication_defaults.h)

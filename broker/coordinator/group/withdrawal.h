@@ -1,5 +1,5 @@
 /* Takes the partitions of some topics from all members of a running group, and assigns them again,
- * so that every member drops its positions there and fetches the committed offsets anew. An
+ * so that every member drops its positions there and fetches the committed offsets again. An
  * ordinary rebalance does not do that: a client keeps its position in a partition that stays with
  * it. Event-loop thread only.
  *
