@@ -305,6 +305,18 @@ static struct forwarding_queue *open_queue(struct produce_forwarding *forwarding
     return queue;
 }
 
+/* A producer still writes to the deleted topic's leader after a topic has been recreated. Only the
+ * metadata says when that happened, so a wrong clock shortens the time or delays it. */
+static int64_t recreation_ends_ms(const struct api_context *api,
+                                  const struct image_partition *partition)
+{
+    int64_t age_ms = env_timestamp_ms(api->env) - partition->birth_ms;
+    if (partition->creation_epoch == 0 || age_ms < -PRODUCE_FORWARDING_MS) {
+        return 0;
+    }
+    return env_now_ms(api->env) + PRODUCE_FORWARDING_MS - MAX(age_ms, 0);
+}
+
 /* Returns the time until which the batch's partition is forwarded, which may have passed. */
 static int64_t forwarding_ends_ms(const struct produce_forwarding *forwarding,
                                   const struct forwardable_batch *batch)
@@ -314,8 +326,10 @@ static int64_t forwarding_ends_ms(const struct produce_forwarding *forwarding,
         find_queue(forwarding, &batch->topic_id, batch->partition);
     const struct replica *replica =
         replicas_find(api->replicas, &batch->topic_id, batch->partition);
+    const struct image_partition *partition =
+        image_partition_of(api->image, &batch->topic_id, batch->partition);
     /* An isolated leader does not know its successor. */
-    if (leader_of(api, &batch->topic_id, batch->partition) < 0 ||
+    if (partition == NULL || partition->leader < 0 ||
         (replica != NULL && replica_is_isolated(replica))) {
         return 0;
     }
@@ -326,7 +340,8 @@ static int64_t forwarding_ends_ms(const struct produce_forwarding *forwarding,
     if (replica != NULL && replica_may_take_over(replica)) {
         return env_now_ms(api->env) + PRODUCE_FORWARDING_MS;
     }
-    return replica != NULL && replica_initial_epoch(replica) > 0 ? forwarding->restart_ends_ms : 0;
+    bool may_have_led = replica != NULL && replica_initial_epoch(replica) > 0;
+    return MAX(may_have_led ? forwarding->restart_ends_ms : 0, recreation_ends_ms(api, partition));
 }
 
 int64_t produce_forwarding_add(struct produce_forwarding *forwarding,

@@ -45,10 +45,11 @@ struct forwardable_batch {
 
 /* Queues a batch that this broker has refused because it does not lead the partition.
  *
- * Returns 0, and does nothing, unless the partition's leader has changed recently. Otherwise
- * returns the monotonic time at which its forwarding ends. `sent` then fires once, later: when the
- * batch has been appended or dropped, but at the latest after a second. The caller owns `sent`, and
- * may cancel it with replica_watch_cancel(), which does not withdraw the batch. */
+ * Returns 0, and does nothing, unless the partition's leader has changed or its topic was recreated
+ * recently. Otherwise returns the monotonic time at which its forwarding ends. `sent` then fires
+ * once, later: when the batch has been appended or dropped, but at the latest after a second. The
+ * caller owns `sent`, and may cancel it with replica_watch_cancel(), which does not withdraw the
+ * batch. */
 int64_t produce_forwarding_add(struct produce_forwarding *forwarding,
                                const struct forwardable_batch *batch, struct replica_watch *sent);
 /* Call this before appending a client's batch with acks=0. If the leadership has returned while

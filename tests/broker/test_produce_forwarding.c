@@ -267,6 +267,22 @@ static void test_a_follower_that_has_not_led_forwards_nothing(void **state UNUSE
 }
 
 /* A reset would lose the batches for u that are on their way. */
+static void test_a_recreated_topic_is_forwarded_for_ten_seconds(void **state UNUSED)
+{
+    struct move m = start();
+    brokers_delete_topic(m.t, "t");
+    brokers_create_topic(m.t, "t");
+    int32_t follower = leader(&m, "t") % 3 + 1;
+    connect_writer(&m, follower, false);
+    write_records(&m, 7, 1000);
+    brokers_run(m.t, 3500);
+    connect_writer(&m, follower, true);
+    write_records(&m, 1, 100);
+    assert_true(m.writer->closed);
+    expect_stored(&m, "t", 7);
+    finish(&m);
+}
+
 static void test_a_connection_goes_on_with_its_other_partitions(void **state UNUSED)
 {
     struct move m = start();
@@ -552,6 +568,7 @@ TEST_MAIN()
         cmocka_unit_test(test_batches_outlive_their_connection),
         cmocka_unit_test(test_forwarding_ends_after_ten_seconds),
         cmocka_unit_test(test_a_follower_that_has_not_led_forwards_nothing),
+        cmocka_unit_test(test_a_recreated_topic_is_forwarded_for_ten_seconds),
         cmocka_unit_test(test_a_connection_goes_on_with_its_other_partitions),
         cmocka_unit_test(test_a_request_is_answered_or_not_executed),
         cmocka_unit_test(test_two_moves_in_quick_succession),

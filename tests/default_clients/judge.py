@@ -73,8 +73,8 @@ def find_violations(kind, uses_acks_zero, counts):
     violations = []
     if counts.acknowledged == 0:
         violations.append('no record was acknowledged')
-    # Without acknowledgements, a producer cannot notice that it writes to a dead broker or to a deleted topic's leader.
-    if counts.lost and (kind is Kind.PLANNED or not uses_acks_zero):
+    # Without acknowledgements, a producer cannot notice that it writes to a dead broker.
+    if counts.lost and (kind is not Kind.FAULT or not uses_acks_zero):
         violations.append(f'{counts.lost} acknowledged records were lost')
     # After a fault, a producer without idempotence cannot know whether its last batch was stored.
     if counts.duplicated and kind is not Kind.FAULT:

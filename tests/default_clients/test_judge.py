@@ -47,7 +47,7 @@ def test_counts(steps, expected):
         (Counts(5, failed=3, restarts=1), False, set()),
         (Counts(0), False, set(Kind)),
         (Counts(5, lost=1), False, set(Kind)),
-        (Counts(5, lost=1), True, {Kind.PLANNED}),
+        (Counts(5, lost=1), True, {Kind.PLANNED, Kind.RECREATION}),
         (Counts(5, duplicated=1), False, {Kind.PLANNED, Kind.RECREATION}),
         (Counts(5, skipped=1), True, set(Kind)),
         (Counts(5, restarts=1, stalls=1), False, set(Kind)),
