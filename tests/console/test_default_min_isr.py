@@ -1,5 +1,6 @@
 """Previews, undo and exports tell the truth about the default minimum ISR of three unconfigured nodes."""
 
+import concurrent.futures
 import json
 import os
 import re
@@ -7,6 +8,7 @@ import subprocess
 
 import pytest
 
+from tests.support.admin_requests import reassign
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster
 from tests.support.programs import BARNABAS
 
@@ -130,3 +132,28 @@ def test_previews_warn_of_the_early_response(cluster, tmp_path):
     assert warning not in preview(cluster, f'topic alter orders {setting}=false')
     with pytest.raises(AssertionError, match='for brokers it is log.' + setting):
         preview(cluster, f'cluster alter {setting}=true')
+
+
+@pytest.mark.needs('kcat')
+@pytest.mark.parametrize('target', [[1, 2], [1, 2, 3]])
+def test_a_higher_factor_takes_over_a_growth_in_progress(cluster, tmp_path, target):
+    def replicas():
+        with cluster.broker(1).connect() as conn:
+            return conn.metadata('grown')['grown', 0][1]
+
+    create(cluster, 'grown', '1', '1', 'leader.replication.throttled.replicas=*')
+    cluster.command('partition', 'reassign', 'grown-0', '1')
+    (tmp_path / 'record').write_bytes(os.urandom(900_000))
+    cluster.kcat('-P', '-t', 'grown', *[str(tmp_path / 'record')] * 8)
+    cluster.command('broker', 'alter', '1', 'leader.replication.throttled.rate=1024')
+    assert reassign(cluster, 'grown', {0: target}) == (0, [0])
+    cluster.until('the growth', lambda: replicas() == target)
+
+    command = 'topic alter grown --replication-factor 3'
+    assert 'grown-0 1 -> 1,2,3;' in preview(cluster, command)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        altered = pool.submit(cluster.command, *command.split())
+        cluster.until('three replicas', lambda: len(replicas()) == 3)
+        cluster.command('broker', 'alter', '1', 'leader.replication.throttled.rate=1000000000')
+        altered.result()
+    cluster.wait_in_sync('grown', 1, 3)

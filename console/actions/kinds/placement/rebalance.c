@@ -12,6 +12,7 @@ static const char cancellation[] = "cancels its reassignment";
 /* That of a replica which a drain removes, but which the controller's first plan does not list. */
 static const char postponement[] = "planned later";
 static const char continuation[] = "continues its reassignment";
+static const char extension[] = "extends its reassignment";
 
 /* Makes `row` cancel the partition's reassignment and keep its original replicas. */
 static void cancel_move(struct action_plan *plan, const struct model_partition *p,
@@ -25,6 +26,29 @@ static void cancel_move(struct action_plan *plan, const struct model_partition *
     row->size_bytes = row->skipped_bytes = 0;
 }
 
+/* Returns the replication factor that the goal asks for the partition, or 0. */
+static int wanted_factor(const struct model *m, struct rebalance_goal goal,
+                         const struct model_partition *p)
+{
+    if (goal.kind != PLACEMENT_REPLICATION_FACTOR) {
+        return 0;
+    }
+    const struct model_topic *topic = model_find_topic(m, p->topic->name);
+    if (goal.factors != NULL) {
+        return goal.factors[topic - m->topics];
+    }
+    return topic == goal.topic ? goal.replication_factor : 0;
+}
+
+/* Returns true if a reassignment in progress only adds replicas, and fewer than the goal asks
+ * for. Self-healing starts such a move as soon as a broker joins a small cluster. */
+static bool is_growing_toward(const struct model *m, struct rebalance_goal goal,
+                              const struct model_partition *p)
+{
+    return model_is_reassigning(p) && p->replica_count < wanted_factor(m, goal, p) &&
+           !ARRAY_ANY(r, p->replicas, p->replica_count, r->removing);
+}
+
 static void add_row(struct action_plan *plan, const struct model *m, struct rebalance_goal goal,
                     const struct model_partition *p, struct planning_outcome outcome)
 {
@@ -34,9 +58,11 @@ static void add_row(struct action_plan *plan, const struct model *m, struct reba
     if (change != NULL) {
         row->to_replicas = (struct action_brokers){change->replicas, change->replica_count};
     }
-    if (goal.factors != NULL && model_is_reassigning(p) &&
-        action_target_replicas(plan, p).count ==
-            goal.factors[model_find_topic(m, p->topic->name) - m->topics]) {
+    if (change != NULL && is_growing_toward(m, goal, p)) {
+        row->replicas = action_original_replicas(plan, p);
+        row->detail = extension;
+    } else if (model_is_reassigning(p) &&
+               action_target_replicas(plan, p).count == wanted_factor(m, goal, p)) {
         /* Requesting the same target again does not restart the copy. */
         row->replicas = action_original_replicas(plan, p);
         row->to_replicas = action_target_replicas(plan, p);
@@ -60,7 +86,8 @@ static void add_row(struct action_plan *plan, const struct model *m, struct reba
     }
 }
 
-/* Gives the planner the rank of each replica. The goal's own broker is about to lose its mark. */
+/* Gives the planner the rank of each replica. The goal's own broker is about to lose its mark. A
+ * growth that the goal extends counts as complete, because the planner skips moving partitions. */
 static void rank_replicas(struct action_plan *plan, const struct model *m,
                           struct rebalance_goal goal, struct placement_partition *to,
                           struct arena *arena)
@@ -73,6 +100,7 @@ static void rank_replicas(struct action_plan *plan, const struct model *m,
             struct leader_candidate facts = leader_choice_facts(m, p, &p->replicas[i]);
             facts.is_evacuated &= replicas[i].broker != goal.broker;
             replicas[i].rank = leader_rank_of(facts);
+            replicas[i].adding &= !is_growing_toward(m, goal, p);
             if (explains && facts.is_eligible && replicas[i].rank != LEADER_HEALTHY) {
                 PLAN_DETAIL(plan, "avoided", "broker %d %s", (int)replicas[i].broker,
                             leader_rank_text(replicas[i].rank));
@@ -252,6 +280,10 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
     }
     if (row->detail == continuation) {
         return action_has_target_replicas(p, row->to_replicas);
+    }
+    if (row->detail == extension) {
+        return !ARRAY_ANY(r, p->replicas, p->replica_count,
+                          r->removing || !action_brokers_contain(row->to_replicas, r->broker));
     }
     bool valid = uuid_equal(&p->topic->id, &row->topic_id) && !model_is_reassigning(p) &&
                  p->leader != MODEL_NO_BROKER && action_has_target_replicas(p, row->replicas);
