@@ -254,11 +254,13 @@ READ_CSV='function read_csv(   i, rest, text) {
 }
 { read_csv() } NR == 1 { next }'
 
-# describe_topic NAME: prints the first line of a topic, from the listing in `summaries`.
+# describe_topic NAME: prints the first line of a topic, from the listing in `summaries`. Kafka's tool always lists
+# min.insync.replicas, because the controller stores a value, which the console counts as a default.
 describe_topic() {
     local configs
     configs=$(list_csv topic describe --config -- "$1" | awk "$READ_CSV"'
-        cell["source"] != "default" && cell["name"] != "" { printf "%s%s=%s", count++ ? "," : "", cell["name"], cell["value"] }') || return
+        cell["name"] == "min.insync.replicas" || cell["source"] != "default" && cell["name"] != "" {
+            printf "%s%s=%s", count++ ? "," : "", cell["name"], cell["value"] }') || return
     NAME=$1 CONFIGS=$configs awk "$READ_CSV"' cell["topic"] == ENVIRON["NAME"] "" {
         printf "Topic: %s\tTopicId: %s\tPartitionCount: %s\tReplicationFactor: %s\tConfigs: %s\n",
             cell["topic"], cell["topic_id"], cell["partitions"], cell["replication_factor"], ENVIRON["CONFIGS"] }' <<<"$summaries"
