@@ -556,13 +556,14 @@ void group_restore_offsets(struct groups *service, struct coordinator_call *call
 {
     const struct restore_offsets_request *request = call->request;
     struct restore_offsets_response *response = call->response;
-    struct commit commit = {.service = service,
-                            .group_id = request->group_id,
-                            .committer = {wire_str(""), WIRE_STR_NULL, -1, 0, false},
-                            .uses_topic_ids = true,
-                            .needs_no_membership = true,
-                            .retention_ms = -1,
-                            .account = call->account};
+    struct commit commit = {
+        .service = service,
+        .group_id = request->group_id,
+        .committer = {.member_id = wire_str(""), .instance_id = WIRE_STR_NULL, .generation = -1},
+        .uses_topic_ids = true,
+        .needs_no_membership = true,
+        .retention_ms = -1,
+        .account = call->account};
     *response = (struct restore_offsets_response){0};
     begin_commit(&commit);
     bool is_share_group = commit.error == KAFKA_GROUP_ID_NOT_FOUND;
