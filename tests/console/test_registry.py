@@ -316,7 +316,7 @@ class Limits(RegistryTest):
             console.expect(b's0001')
             times = []
             search = (b'/', b'/'), (b'S', b'S'), (b'7', b'7'), (b'7', b'7'), (b'7', b'7')
-            for key, shown in ((b'G', b's9999'), (b'g', b's0001')) * 7 + search + ((b'7', b'7'), (b'\x7f', b's7779')) * 8:
+            for key, shown in ((b'G', b's9999'), (b'g', b's0001')) * 7 + search + ((b'x', b'matches'), (b'\x7f', b's7779')) * 8:
                 while console.read(0.01):
                     pass
                 console.press(key)

@@ -75,7 +75,7 @@ class Undelete(unittest.TestCase):
             c.run('topic delete %s --confirm %s' % (topic, topic))
         c.run('topic create app-a 1 1')
         c.write('app-a', 0, 'newer')
-        self.assertIn('deletes up to 10 records\n', c.run('topic undelete app-a --replace --dry-run'))
+        self.assertIn('deletes up to 10 records, of which billing has not read 10\n', c.run('topic undelete app-a --replace --dry-run'))
         c.commit('billing', 'app-a', 0, 4)
         c.commit('audit', 'app-a', 0, 9)
         self.assertIn('billing has not read 6; 1 more group', c.run("topic undelete 'app-*' --replace --dry-run"))

@@ -157,7 +157,7 @@ def test_every_denial_applies_on_a_broker_without_the_claim():
     assert [write(unknown), write(unknown, 'payroll')] == [0, TOPIC_DENIED]
     assert unknown.call('DeleteRecords', 1, Topics=[dict(Name='orders', Partitions=[dict(PartitionIndex=0, Offset=0)])],
                         TimeoutMs=30000)['Topics'][0]['Partitions'][0]['ErrorCode'] == TOPIC_DENIED
-    assert "applies because the user's groups are unknown; set sasl.oauthbearer.groups.claim.name" in node.log()
+    node.wait_log("applies because the user's groups are unknown; set sasl.oauthbearer.groups.claim.name")
     assert create_token() == TOKEN_NOT_ALLOWED
     # The controller decides the same request of the same user, with and without knowing its groups.
     assert [unknown.create_topic(topic, 1, 1) for topic in ('payments', 'other')] == [TOPIC_DENIED, 0]

@@ -51,6 +51,8 @@ class LeaderMoves:
         self.candidates = {1, 2, 3, 4} - ({SLOW_BROKER} if scenario == 'slow' else set())
         if scenario == 'slow':
             cluster.broker(SLOW_BROKER).settings += ['replica.fetch.min.bytes=10000000', 'replica.fetch.wait.max.ms=3000']
+            for node in cluster.brokers:  # Barnabas would otherwise remove that follower from the ISR.
+                node.settings.append('replica.lag.time.max.ms=30000')
         cluster.start()
         self.topics, self.transactions, self.random = [TOPIC], None, random.Random(1)
         self.moves = self.refusals = 0
