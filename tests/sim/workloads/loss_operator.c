@@ -19,6 +19,7 @@
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/skip_damage.h"
 #include "common/wire/messages/write_txn_markers.h"
+#include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/lost_records.h"
@@ -204,6 +205,15 @@ static void abort_txn(struct loss_operator *self, const struct replica *leader,
     send_to(self, call, cluster_broker(leader->leader_id));
 }
 
+/* Without fsync, a power cut can take a marker from every replica. The losses of the undelete
+ * workload's topics are not among the excused ranges, but the controller reports the election. */
+static bool may_have_lost_marker(const struct simulation *run, const struct replica *leader)
+{
+    return excused_losses_affect(run, leader->topic, leader->key.partition) ||
+           (run->is_unsynced &&
+            election_checker_reported_after(run, &leader->key.topic_id, leader->key.partition, 0));
+}
+
 static void abort_hanging_txns(void *ctx, struct replica *replica)
 {
     struct loss_operator *self = ctx;
@@ -216,7 +226,7 @@ static void abort_hanging_txns(void *ctx, struct replica *replica)
     count = log_producers(replica->log, producers);
     FOR_EACH(producer, producers, count) {
         if (producer->txn_first_offset >= 0 &&
-            (excused_losses_affect(run, replica->topic, replica->key.partition) ||
+            (may_have_lost_marker(run, replica) ||
              excused_losses_affect_producer(run, producer->id)) &&
             exempt(EXEMPT_HANGING_TRANSACTION,
                    is_hanging(self, replica, producer->txn_first_offset))) {
