@@ -560,6 +560,22 @@ static void a_factor_from_a_reassignment_stands(void **state)
     expect(OFFSETS, 1, 1);
 }
 
+static void the_factor_of_a_growth_in_progress_can_be_chosen(void **state)
+{
+    (void)state;
+    start(1, NULL, NULL);
+    create("t", DEFAULT, NULL);
+    add_brokers(1, NULL);
+    sim_path_set(node(2)->node, node(1)->node,
+                 (struct sim_path){.delay_min_us = 500'000, .delay_max_us = 500'000});
+    AWAIT(partition()->adding.count == 1);
+    reassign("t", 0, "12");
+    AWAIT(has_replicas("t", 2));
+    add_brokers(1, NULL);
+    run(2 * SETTLE_MS);
+    expect("t", 2, 1);
+}
+
 static void an_upgrade_grows_only_the_internal_topics(void **state)
 {
     (void)state;
@@ -670,6 +686,7 @@ TEST_MAIN()
         CASE(deleting_the_minimum_of_a_topic_restores_the_default),
         CASE(factors_that_only_brokers_have_set_stand),
         CASE(a_factor_from_a_reassignment_stands),
+        CASE(the_factor_of_a_growth_in_progress_can_be_chosen),
         CASE(an_upgrade_grows_only_the_internal_topics),
         CASE(added_partitions_grow_too_and_a_pause_applies),
         CASE(the_defaults_stay_within_policies),

@@ -106,7 +106,10 @@ static enum kafka_error start_reassignment(struct reassign_context *context,
         RETURN_IF_ERROR(capacity_admit_replicas(context->controller, context->topic->name,
                                                 current->replicas, target, &context->text));
     }
-    if (target.count != reassign_target_count(current)) {
+    /* Self-healing is growing the partition from 1 to 1,2, and an operator asks for 1,2 too. */
+    bool confirms_growth = current->adding.count > 0 && current->removing.count == 0 &&
+                           ids_equal(target, current->replicas);
+    if (target.count != reassign_target_count(current) || confirms_growth) {
         default_replication_on_factor(context->controller, context->topic, target.count,
                                       context->records);
     }
