@@ -268,17 +268,14 @@ static void validate(struct action_plan *plan)
     }
 }
 
-/* Returns true if the reassignment that `row` cancels, continues or extends is unchanged. */
-static bool has_previewed_move(const struct action_row *row, const struct model_partition *p)
+/* Returns true if the partition still has the assignment from which `row` starts. */
+static bool has_previewed_start(const struct action_row *row, const struct model_partition *p)
 {
-    if (row->detail == cancellation) {
-        return model_is_reassigning(p) && action_has_target_replicas(p, row->replicas);
+    if (row->detail == extension) {
+        return !ARRAY_ANY(r, p->replicas, p->replica_count,
+                          r->removing || !action_brokers_contain(row->to_replicas, r->broker));
     }
-    if (row->detail == continuation) {
-        return action_has_target_replicas(p, row->to_replicas);
-    }
-    return !ARRAY_ANY(r, p->replicas, p->replica_count,
-                      r->removing || !action_brokers_contain(row->to_replicas, r->broker));
+    return !model_is_reassigning(p) && action_has_target_replicas(p, row->replicas);
 }
 
 static bool is_applicable(const struct action_plan *previewed, const struct action_row *row,
@@ -288,11 +285,14 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
     if (p == NULL) {
         return false;
     }
-    if (row->detail == cancellation || row->detail == continuation || row->detail == extension) {
-        return has_previewed_move(row, p);
+    if (row->detail == cancellation) {
+        return model_is_reassigning(p) && action_has_target_replicas(p, row->replicas);
     }
-    bool valid = uuid_equal(&p->topic->id, &row->topic_id) && !model_is_reassigning(p) &&
-                 p->leader != MODEL_NO_BROKER && action_has_target_replicas(p, row->replicas);
+    if (row->detail == continuation) {
+        return action_has_target_replicas(p, row->to_replicas);
+    }
+    bool valid = uuid_equal(&p->topic->id, &row->topic_id) && p->leader != MODEL_NO_BROKER &&
+                 has_previewed_start(row, p);
     for (int i = 0; valid && i < row->to_replicas.count; i++) {
         const struct model_broker *to = model_find_broker(m, row->to_replicas.ids[i]);
         valid = to != NULL && (to->alive || action_brokers_contain(row->replicas, to->id));
