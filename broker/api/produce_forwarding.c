@@ -305,8 +305,9 @@ static struct forwarding_queue *open_queue(struct produce_forwarding *forwarding
     return queue;
 }
 
-/* A producer still writes to the deleted topic's leader after a topic has been recreated. Only the
- * metadata says when that happened, so a wrong clock shortens the time or delays it. */
+/* A producer still writes to the deleted topic's leader after a topic has been recreated, which a
+ * creation epoch above 0 shows. The forwarding period counts from the birth time on the
+ * controller's clock, so it starts or ends at another time if this broker's clock differs. */
 static int64_t recreation_ends_ms(const struct api_context *api,
                                   const struct image_partition *partition)
 {
