@@ -85,6 +85,11 @@ static enum err connect_cluster(struct uv_loop_s *loop, const struct target *tar
 enum err mirror_new(struct uv_loop_s *loop, const struct mirror_options *options,
                     struct mirror **out, struct err_text *text)
 {
+    LOCAL_ARENA(arena);
+    struct mirror_patterns exclusions;
+    RETURN_IF_ERROR(
+        mirror_selection_parse_exclusions(options->excluded, &arena, &exclusions, text));
+    RETURN_IF_ERROR(mirror_settings_check_overrides(&options->overrides, text));
     struct mirror_cluster clusters[SIDE_COUNT] = {0};
     enum err error = connect_cluster(loop, options->source, SOURCE, &clusters[SOURCE], text);
     if (error == ERR_NONE) {
@@ -104,6 +109,10 @@ enum err mirror_new(struct uv_loop_s *loop, const struct mirror_options *options
                        .interval_ms = options->is_for_promotion ? LAST_REPORTS_INTERVAL_MS
                                                                 : MIRROR_REPORT_INTERVAL_MS},
         .sampler = mirror_sampler_new(), .open_handles = 2);
+    FOR_EACH_ITEM(pattern, exclusions) {
+        *PUSH_ITEM(&m->exclusion_arena, m->exclusions) =
+            arena_strdup(&m->exclusion_arena, *pattern);
+    }
     m->run = on_timer;
     list_init(&m->calls);
     uv_timer_init(loop, &m->tick);
@@ -138,6 +147,7 @@ void mirror_free(struct mirror *m)
         mirror_topic_free(t);
     }
     mirror_sampler_free(m->sampler);
+    arena_free(&m->exclusion_arena);
     arena_free(&m->topic_job.arena);
     arena_free(&m->offset_job.arena);
     arena_free(&m->report_job.arena);

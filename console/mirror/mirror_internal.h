@@ -10,6 +10,8 @@
 #include "console/cluster/admin_client.h"
 #include "console/mirror/continuity.h"
 #include "console/mirror/mirror.h"
+#include "console/mirror/settings_comparison.h"
+#include "console/mirror/topic_selection.h"
 
 #define MIRROR_CLIENT_ID "barnabas-mirror"
 
@@ -88,6 +90,8 @@ struct topic {
         bool exists;
         struct uuid id;
         int32_t partition_count;
+        /* 0 if the source does not show them. For a new topic, what the copy would get. */
+        int32_t replica_count;
         uint64_t listing; /* The last Metadata response that had it. */
         /* Valid only during a pass of the topic job. */
         const struct mirror_settings *settings;
@@ -100,14 +104,23 @@ struct topic {
     bool was_promoted;   /* Even if the destination's topic is deleted, it is not created again. */
     bool matches_source; /* The last pass found no partition and no setting to change. */
     int64_t settings_due_ms;
-    bool was_in_pass;
+    bool awaits_settings; /* Until a change arrives, the copy would remove records too early. */
+    /* The running mirror's mirror_settings_to_mask(), or -1. A promotion has it from the reports.
+     */
+    int64_t chosen_settings;
+    /* NULL until it is known. It takes a change that has yet to be tried for made. */
+    const struct mirror_settings_comparison *comparison;
+    struct arena comparison_arena;
+    bool is_settled;          /* A pass has found out what the topic needs. */
+    int64_t pass_ms;          /* When its last pass began. */
+    int64_t failing_since_ms; /* Since when its passes have failed, or 0. */
     bool is_in_pass; /* The current pass of the topic job reads its settings. */
     bool needs_reports;
     struct uuid described_id; /* The destination's topic id when that pass began. */
     bool is_compacted;        /* On either cluster. */
     int64_t delete_retention_ms;
-    char *problem; /* These four may be NULL. */
-    char *held;
+    char *problem; /* An incident. These four may be NULL. */
+    char *held;    /* A notice about its settings or replicas, such as a held change. */
     char *left_out;
     char *own_offsets; /* Names a group whose offsets the mirror no longer updates. */
     int64_t late_write_warning_ms;
@@ -203,6 +216,8 @@ struct mirror_cluster {
 
 struct mirror {
     struct mirror_options options;
+    struct mirror_patterns exclusions;
+    struct arena exclusion_arena;
     uv_timer_t tick;
     uv_timer_t wake; /* Runs the jobs and the copy once after any number of responses. */
     uv_timer_cb run; /* The callback of both timers. */

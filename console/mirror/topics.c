@@ -1,21 +1,17 @@
-/* The topic job: finds the topics, and keeps their partitions and settings like the source's.
+/* The topic job: finds the topics, and reads their settings on both clusters.
  *
- * Happy path: list both clusters' topics, read the settings of those that are new or due, and then
- * create or alter what differs.
+ * Happy path: list both clusters' topics, and read the settings of those that are new or due.
+ * topic_changes.c then creates or alters what differs.
  *
- * Failure modes: a topic keeps its state while a cluster does not answer. A refused change becomes
- * the topic's problem, and is tried again. Nothing is ever deleted. */
+ * Failure modes: a topic keeps its state while a cluster does not answer. Settings that cannot be
+ * read become the topic's problem, and are read again. Nothing is ever deleted. */
 #include <fnmatch.h>
 
-#include "common/base/quantity.h"
 #include "common/wire/message_keys.h"
-#include "common/wire/messages/create_partitions.h"
-#include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/describe_configs.h"
-#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/offset_fetch.h"
-#include "console/mirror/mirror_internal.h"
+#include "console/mirror/topic_changes.h"
 
 enum {
     SETTINGS_INTERVAL_MS = 15000,
@@ -38,32 +34,11 @@ void mirror_topic_free(struct topic *topic)
     }
     mem_free(topic->partitions);
     mem_free(topic->problem);
-    mem_free(topic->held);
+    topic_changes_forget(topic);
     mem_free(topic->left_out);
     mem_free(topic->own_offsets);
     mem_free(topic->name);
     mem_free(topic);
-}
-
-/* Brokers keep their own state in topics that begin with two underscores, and vendors flag few of
- * theirs as internal. Such a topic is copied only if its exact name is given. */
-static bool is_selected(const struct mirror_options *o, const char *name)
-{
-    LOCAL_ARENA(arena);
-    for (char *rest = arena_strdup_or_null(&arena, o->excluded); rest != NULL;) {
-        if (fnmatch(strsep(&rest, ","), name, 0) == 0) {
-            return false;
-        }
-    }
-    if (starts_with(name, "__") || starts_with(name, "_confluent") ||
-        starts_with(name, "_redpanda")) {
-        /* ksqlDB is an application, whose topics have the same prefix. */
-        if (!starts_with(name, "_confluent-ksql-")) {
-            return ARRAY_ANY(pattern, o->patterns, o->pattern_count, strcmp(*pattern, name) == 0);
-        }
-    }
-    return o->pattern_count == 0 ||
-           ARRAY_ANY(pattern, o->patterns, o->pattern_count, fnmatch(*pattern, name, 0) == 0);
 }
 
 static bool is_marked_for_source(const struct mirror *m, const struct topic *t)
@@ -111,22 +86,13 @@ static enum mirror_topic_state judge_topic(const struct mirror *m, const struct 
     if (!is_on_source || is_replaced) {
         text_format(problem,
                     "the source %s. The copy is kept; to use it, run `barnabas mirror failover`, "
-                    "and otherwise delete the topic on the destination%s",
+                    "and otherwise delete the topic on the destination",
                     is_on_source ? "has deleted the topic and created it again"
                                  : "shows no topic of this name, as when it is deleted or the "
-                                   "mirror may not describe it",
-                    is_on_source ? ". Until then, no group's offsets are copied" : "");
+                                   "mirror may not describe it");
         return MIRROR_TOPIC_ORPHANED;
     }
     return MIRROR_TOPIC_MIRRORED;
-}
-
-static void set_problem(struct mirror *m, struct topic *t, const char *problem)
-{
-    if (mirror_set_text(&t->problem, problem)) {
-        mirror_log(m, true, "topic %s is not mirrored%s: %s", t->name,
-                   t->state == MIRROR_TOPIC_MIRRORED ? " completely" : "", t->problem);
-    }
 }
 
 static void update_state(struct mirror *m, struct topic *t)
@@ -136,7 +102,7 @@ static void update_state(struct mirror *m, struct topic *t)
     bool has_problem = state == MIRROR_TOPIC_REFUSED || state == MIRROR_TOPIC_ORPHANED;
     if (state == t->state) {
         if (has_problem) {
-            set_problem(m, t, problem);
+            topic_changes_set_problem(m, t, problem);
         }
         return;
     }
@@ -144,8 +110,13 @@ static void update_state(struct mirror *m, struct topic *t)
         mirror_log(m, false, "topic %s has been promoted, and is no longer copied", t->name);
     }
     t->state = state;
+    t->failing_since_ms = 0;
+    if (state != MIRROR_TOPIC_MIRRORED && state != MIRROR_TOPIC_UNKNOWN &&
+        state != MIRROR_TOPIC_PROMOTED) {
+        topic_changes_forget(t);
+    }
     t->was_promoted |= state == MIRROR_TOPIC_PROMOTED;
-    set_problem(m, t, has_problem ? problem : NULL);
+    topic_changes_set_problem(m, t, has_problem ? problem : NULL);
     for (size_t i = 0; i < t->partition_count; i++) {
         mirror_partition_restart(t->partitions[i]);
     }
@@ -160,7 +131,7 @@ static void forget_destination(struct mirror *m, struct topic *t)
         m->is_sample_outdated = true;
     }
     t->knows_mark = t->has_mark = t->was_mirrored = t->was_own = false;
-    MEM_FREE_AND_NULL(t->held);
+    topic_changes_forget(t);
     MEM_FREE_AND_NULL(t->own_offsets);
     for (size_t i = 0; i < t->partition_count; i++) {
         t->partitions[i]->leaders[DESTINATION].id = -1;
@@ -173,8 +144,10 @@ static struct topic *find_or_add_topic(struct mirror *m, struct wire_str name)
     struct topic *t = mirror_find_topic(m, name);
     AUTO_FREE char *text =
         t == NULL && name.size > 0 ? str_from_bytes(name.data, (size_t)name.size) : NULL;
-    if (text != NULL && is_selected(&m->options, text)) {
-        t = MEM_NEW(struct topic, .name = mem_strdup(text), .state = MIRROR_TOPIC_ABSENT);
+    if (text != NULL && mirror_selection_includes(m->options.patterns, m->options.pattern_count,
+                                                  &m->exclusions, text)) {
+        t = MEM_NEW(struct topic, .name = mem_strdup(text), .state = MIRROR_TOPIC_ABSENT,
+                    .chosen_settings = -1);
         HASH_ADD_KEYPTR(hh, m->topics, t->name, strlen(t->name), t);
     }
     return t;
@@ -188,6 +161,25 @@ static void add_partition(struct mirror *m, struct topic *t)
     mirror_partition_reset(m, p);
     *MEM_PUSH(t->partitions, t->partition_count, t->partition_capacity) = p;
     *MEM_PUSH(m->partitions, m->partition_count, m->partition_capacity) = p;
+}
+
+/* A partition that is being moved lists its old and its new replicas, so the fewest count. One
+ * partition that was left with a single replica must not decide for the others, though. */
+static int32_t count_source_replicas(int32_t fewest, int32_t most)
+{
+    enum { USUAL_REPLICAS = 3 };
+    return MAX(fewest, MIN(most, USUAL_REPLICAS));
+}
+
+static int32_t count_replicas(enum side side, const struct metadata_response_topic *in)
+{
+    int32_t fewest = INT32_MAX;
+    int32_t most = 0;
+    FOR_EACH_ITEM(item, in->partitions) {
+        fewest = MIN(fewest, MAX(item->replica_nodes.count, 0));
+        most = MAX(most, item->replica_nodes.count);
+    }
+    return side == SOURCE ? count_source_replicas(fewest, most) : fewest;
 }
 
 static void take_listed_topic(struct mirror *m, enum side side, struct topic *t,
@@ -207,6 +199,7 @@ static void take_listed_topic(struct mirror *m, enum side side, struct topic *t,
     t->sides[side].exists = true;
     t->sides[side].id = in->topic_id;
     t->sides[side].partition_count = in->partitions.count;
+    t->sides[side].replica_count = count_replicas(side, in);
     while (t->partition_count < (size_t)in->partitions.count) {
         add_partition(m, t);
     }
@@ -223,6 +216,22 @@ static void take_listed_topic(struct mirror *m, enum side side, struct topic *t,
             p->retry_ms = 0;
         }
         p->leaders[side] = leader;
+    }
+}
+
+/* This is no error, because the topic may be created later. */
+static void warn_of_unused_exclusions(struct mirror *m, const struct metadata_response *response,
+                                      struct arena *arena)
+{
+    struct mirror_patterns names = {0};
+    FOR_EACH_ITEM(in, response->topics) {
+        *PUSH_ITEM(arena, names) = text_or(wire_str_dup(arena, in->name), "");
+    }
+    FOR_EACH_ITEM(pattern, m->exclusions) {
+        if (!ARRAY_ANY(name, names.items, names.count, fnmatch(*pattern, *name, 0) == 0)) {
+            mirror_log(m, true, "--exclude %s matches no topic of the source%s", *pattern,
+                       strchr(*pattern, '.') != NULL ? "; a dot matches only a dot" : "");
+        }
     }
 }
 
@@ -248,7 +257,9 @@ static void on_listed(struct call *call, const struct client_result *result)
         mirror_log(m, false, "the %s answers again", mirror_side_name(call->side));
         MEM_FREE_AND_NULL(c->failure);
     }
-    c->listing_count++;
+    if (c->listing_count++ == 0 && call->side == SOURCE && m->exclusions.count > 0) {
+        warn_of_unused_exclusions(m, response, &call->arena);
+    }
     c->broker_count = (size_t)MAX(response->brokers.count, 0);
     c->brokers = mem_realloc(c->brokers, (c->broker_count + 1) * sizeof *c->brokers);
     for (size_t i = 0; i < c->broker_count; i++) {
@@ -310,22 +321,46 @@ copy_settings(const struct describe_configs_response_result *in, struct arena *a
     return settings;
 }
 
+static void note_unread_settings(struct mirror *m, struct topic *t, enum side side,
+                                 enum kafka_error error, const char *why)
+{
+    const char *text = TEXT_FORMAT(
+        "cannot read its settings on the %s: %.300s%s", mirror_side_name(side), why,
+        error == KAFKA_TOPIC_AUTHORIZATION_FAILED ? "; grant the mirror DescribeConfigs there"
+                                                  : "");
+    if (kafka_error_retriable(error)) {
+        topic_changes_note_failure(m, t, text);
+    } else {
+        t->settings_due_ms = mirror_now_ms(m) + SETTINGS_INTERVAL_MS;
+        t->awaits_settings = false;
+        topic_changes_set_problem(m, t, text);
+    }
+}
+
 static void on_settings(struct call *call, const struct client_result *result)
 {
+    static const struct mirror_settings undescribed = {0};
     struct mirror *m = call->mirror;
+    const struct describe_configs_request *body = call->body;
     const struct describe_configs_response *response = result->response;
-    for (int32_t i = 0; response != NULL && i < response->results.count; i++) {
-        const struct describe_configs_response_result *in = &response->results.items[i];
-        struct topic *t = mirror_find_topic(m, in->resource_name);
-        if (t != NULL && in->error_code == KAFKA_NONE) {
+    FOR_EACH_ITEM(asked, body->resources) {
+        struct topic *t = mirror_find_topic(m, asked->resource_name);
+        const struct describe_configs_response_result *in =
+            response == NULL
+                ? NULL
+                : ARRAY_FIND(item, response->results.items, response->results.count,
+                             wire_str_equal(item->resource_name, asked->resource_name));
+        enum kafka_error error = in != NULL ? in->error_code : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (error == KAFKA_NONE) {
             t->sides[call->side].settings = copy_settings(in, &m->topic_job.arena);
-        } else if (t != NULL && !kafka_error_retriable(in->error_code)) {
-            t->settings_due_ms = mirror_now_ms(m) + SETTINGS_INTERVAL_MS;
-            set_problem(m, t,
-                        TEXT_FORMAT("cannot read its settings on the %s: %s",
-                                    mirror_side_name(call->side),
-                                    mirror_error_text(result, in->error_code, in->error_message,
-                                                      TEXT_BUFFER)));
+        } else if (call->side == SOURCE && result->error == ERR_UNSUPPORTED &&
+                   !admin_client_auth_failed(m->clusters[SOURCE].control)) {
+            t->sides[SOURCE].settings = &undescribed; /* Azure Event Hubs may lack the API. */
+        } else {
+            note_unread_settings(m, t, call->side, error,
+                                 mirror_error_text(result, error,
+                                                   in != NULL ? in->error_message : WIRE_STR_NULL,
+                                                   TEXT_BUFFER));
         }
     }
 }
@@ -394,7 +429,10 @@ static void send_describe_configs(struct mirror *m, enum side side)
     struct describe_configs_request *body = MIRROR_CALL_BODY(call, describe_configs_request);
     body->include_own_settings = true;
     HASH_FOREACH(t, m->topics) {
-        if (t->is_in_pass && t->sides[side].exists) {
+        /* Nothing follows from the source's settings of a topic that is not being copied. */
+        bool is_needed = side == DESTINATION || t->state == MIRROR_TOPIC_UNKNOWN ||
+                         t->state == MIRROR_TOPIC_NEW || t->state == MIRROR_TOPIC_MIRRORED;
+        if (t->is_in_pass && t->sides[side].exists && is_needed) {
             *PUSH_ITEM(&call->arena, body->resources) = (struct describe_configs_request_resource){
                 MIRROR_RESOURCE_TOPIC, wire_str(t->name), {NULL, -1}};
         }
@@ -423,6 +461,7 @@ static void choose_topics(struct mirror *m)
             is_due && topic_count < TOPICS_PER_PASS && new_partitions < NEW_PARTITIONS_PER_PASS;
         if (t->is_in_pass) {
             t->settings_due_ms = mirror_now_ms(m) + SETTINGS_RETRY_MS;
+            t->pass_ms = mirror_now_ms(m);
             topic_count++;
             new_partitions +=
                 MAX(t->sides[SOURCE].partition_count - t->sides[DESTINATION].partition_count, 0);
@@ -445,6 +484,8 @@ static enum step_result read_settings(struct mirror *m)
         t->sides[SOURCE].settings = t->sides[DESTINATION].settings = NULL;
         t->needs_reports = t->is_in_pass && t->state == MIRROR_TOPIC_UNKNOWN;
         t->described_id = t->sides[DESTINATION].id;
+        /* An outage of the source is reported as such. */
+        t->failing_since_ms = m->clusters[SOURCE].failure == NULL ? t->failing_since_ms : 0;
         needs_reports |= t->needs_reports;
         m->is_own_source |= t->sides[SOURCE].exists && t->sides[DESTINATION].exists &&
                             uuid_equal(&t->sides[SOURCE].id, &t->sides[DESTINATION].id);
@@ -461,170 +502,6 @@ static enum step_result read_settings(struct mirror *m)
     return STEP_NEXT;
 }
 
-/* The context of a call that changes one topic. */
-struct change {
-    struct topic *topic;
-    const char *what; /* Follows "cannot". */
-    const char *done;
-};
-
-static void finish_change(struct call *call, const struct client_result *result,
-                          enum kafka_error error, struct wire_str message)
-{
-    struct mirror *m = call->mirror;
-    const struct change *change = call->ctx;
-    if (result->response != NULL && error == KAFKA_NONE && !m->may_write) {
-        return; /* The topic was only validated. */
-    }
-    if (result->response != NULL && error == KAFKA_NONE) {
-        mirror_log(m, false, "topic %s: %s", change->topic->name, change->done);
-        set_problem(m, change->topic, NULL);
-        mirror_refresh_topic(m, change->topic);
-    } else if (result->response == NULL || kafka_error_retriable(error) ||
-               error == KAFKA_TOPIC_ALREADY_EXISTS) {
-        change->topic->settings_due_ms = 0;
-    } else {
-        set_problem(m, change->topic,
-                    TEXT_FORMAT("cannot %s on the destination: %s", change->what,
-                                mirror_error_text(result, error, message, TEXT_BUFFER)));
-    }
-}
-
-/* Defines the callback of a request for one topic, whose response lists it in `results`. */
-#define DEFINE_ON_CHANGE(api, results)                                                             \
-    static void on_##api(struct call *call, const struct client_result *result)                    \
-    {                                                                                              \
-        const struct api##_response *r = result->response;                                         \
-        bool has_result = r != NULL && r->results.count > 0;                                       \
-        finish_change(call, result,                                                                \
-                      has_result ? r->results.items->error_code : KAFKA_REQUEST_TIMED_OUT,         \
-                      has_result ? r->results.items->error_message : WIRE_STR_NULL);               \
-    }
-
-DEFINE_ON_CHANGE(create_topics, topics)
-DEFINE_ON_CHANGE(create_partitions, results)
-DEFINE_ON_CHANGE(incremental_alter_configs, responses)
-
-static void send_change(struct call *call, int16_t api_key, struct change change)
-{
-    struct mirror *m = call->mirror;
-    change.done = arena_strdup(&call->arena, change.done);
-    call->ctx = arena_dup(&call->arena, &change, sizeof change);
-    mirror_call_send(call, m->clusters[DESTINATION].control, cluster_any(), api_key, ANY_VERSION);
-}
-
-static void create_topic(struct mirror *m, struct topic *t, const struct mirror_settings_plan *plan)
-{
-    struct call *call = mirror_call_new(m, DESTINATION, &m->topic_job, on_create_topics);
-    struct create_topics_request *body = MIRROR_CALL_BODY(call, create_topics_request);
-    struct mirror_source source = {.topic_id = t->sides[SOURCE].id};
-    snprintf(source.cluster_id, sizeof source.cluster_id, "%s",
-             admin_client_cluster_id(m->clusters[SOURCE].control));
-    body->timeout_ms = MIRROR_TIMEOUT_MS / 2;
-    body->validate_only = !m->may_write;
-    struct create_topics_request_topic *out = PUSH_ITEM(&call->arena, body->topics);
-    out->name = wire_str(t->name);
-    out->num_partitions = t->sides[SOURCE].partition_count;
-    out->replication_factor = m->options.replication_factor;
-    *PUSH_ITEM(&call->arena, out->configs) = (struct create_topics_request_config){
-        wire_str(MIRROR_SOURCE_SETTING), wire_str(mirror_source_format(&source, &call->arena))};
-    FOR_EACH_ITEM(setting, plan->changes) {
-        *PUSH_ITEM(&call->arena, out->configs) = (struct create_topics_request_config){
-            wire_str(setting->name), wire_str(setting->value)};
-    }
-    send_change(call, WIRE_CREATE_TOPICS,
-                (struct change){
-                    t, "create it",
-                    TEXT_FORMAT("created with %d partition%s%s%s", QUANTITY(out->num_partitions),
-                                t->left_out != NULL ? "; settings that are not copied: " : "",
-                                text_or(t->left_out, ""))});
-}
-
-static void add_partitions(struct mirror *m, struct topic *t)
-{
-    struct call *call = mirror_call_new(m, DESTINATION, &m->topic_job, on_create_partitions);
-    struct create_partitions_request *body = MIRROR_CALL_BODY(call, create_partitions_request);
-    int32_t count = t->sides[SOURCE].partition_count;
-    body->timeout_ms = MIRROR_TIMEOUT_MS / 2;
-    *PUSH_ITEM(&call->arena, body->topics) =
-        (struct create_partitions_request_topic){wire_str(t->name), count, {NULL, -1}, true};
-    send_change(call, WIRE_CREATE_PARTITIONS,
-                (struct change){t, "add partitions", TEXT_FORMAT("now has %d partitions", count)});
-}
-
-static void alter_settings(struct mirror *m, struct topic *t, const struct mirror_settings *changes)
-{
-    struct call *call =
-        mirror_call_new(m, DESTINATION, &m->topic_job, on_incremental_alter_configs);
-    struct incremental_alter_configs_request *body =
-        MIRROR_CALL_BODY(call, incremental_alter_configs_request);
-    struct incremental_alter_configs_request_resource *out =
-        PUSH_ITEM(&call->arena, body->resources);
-    char done[TEXT_MAX] = "set";
-    out->resource_type = MIRROR_RESOURCE_TOPIC;
-    out->resource_name = wire_str(t->name);
-    /* The controller refuses this, and so the whole change, once the topic is promoted. */
-    *PUSH_ITEM(&call->arena, out->configs) = (struct incremental_alter_configs_request_config){
-        .name = wire_str(MIRROR_SOURCE_SETTING),
-        .value = wire_str(mirror_source_format(&t->mark, &call->arena))};
-    FOR_EACH_ITEM(setting, *changes) {
-        *PUSH_ITEM(&call->arena, out->configs) = (struct incremental_alter_configs_request_config){
-            .name = wire_str(setting->name), .value = wire_str(setting->value)};
-        text_add(done, " %s=%s", setting->name, setting->value);
-    }
-    send_change(call, WIRE_INCREMENTAL_ALTER_CONFIGS,
-                (struct change){t, "change its settings", done});
-}
-
-static void note_differences(struct mirror *m, const struct topic *t,
-                             const struct mirror_settings *changes)
-{
-    char text[TEXT_MAX] = "";
-    FOR_EACH_ITEM(setting, *changes) {
-        text_add(text, " %s=%s", setting->name, setting->value);
-    }
-    if (changes->count > 0 && !t->was_in_pass) {
-        mirror_log(m, true, "topic %s has other settings on the source:%s", t->name, text);
-    }
-}
-
-static void follow_source(struct mirror *m, struct topic *t)
-{
-    const struct mirror_settings *source = t->sides[SOURCE].settings;
-    const struct mirror_settings *destination = t->sides[DESTINATION].settings;
-    struct mirror_settings_plan plan =
-        mirror_settings_plan(source, &m->options.overrides, destination, &m->topic_job.arena);
-    /* A promotion does not know the running mirror's overrides, and must not undo them. */
-    if (m->options.is_for_promotion) {
-        note_differences(m, t, &plan.changes);
-        plan.changes.count = 0;
-    }
-    (void)mirror_set_text(&t->left_out, plan.left_out);
-    if (mirror_set_text(&t->held,
-                        plan.held[0] == '\0'
-                            ? NULL
-                            : TEXT_FORMAT("a changed setting would remove records, and is not "
-                                          "applied; to confirm it, run "
-                                          "`barnabas topic alter %s %s` on the destination",
-                                          t->name, plan.held))) {
-        mirror_log(m, true, "topic %s: %s", t->name, t->held);
-    }
-    bool lacks_partitions =
-        t->sides[DESTINATION].partition_count < t->sides[SOURCE].partition_count;
-    t->matches_source = !lacks_partitions && plan.changes.count == 0;
-    if (t->matches_source) {
-        set_problem(m, t, NULL);
-    } else if (!m->may_write && !(m->options.is_preview && t->state == MIRROR_TOPIC_NEW)) {
-        t->settings_due_ms = 0;
-    } else if (t->state == MIRROR_TOPIC_NEW) {
-        create_topic(m, t, &plan);
-    } else if (lacks_partitions) {
-        add_partitions(m, t);
-    } else {
-        alter_settings(m, t, &plan.changes);
-    }
-}
-
 /* A topic is promoted at offset 10, and a producer then writes 10 to 19 on the source. A mirror
  * that fetches those before it learns of the promotion would take 20 for the source's last end, and
  * never warn of them. The reports end with the promotion, so the mirror reads them again. */
@@ -635,6 +512,26 @@ static void reload_reports(struct mirror *m, struct topic *t)
         mirror_partition_reset(m, t->partitions[i]);
     }
     update_state(m, t);
+}
+
+/* Notes what the copy needs to know about compaction on either cluster. */
+static void take_cleanup(struct topic *t)
+{
+    LOCAL_ARENA(arena);
+    const struct mirror_settings *source = t->sides[SOURCE].settings;
+    struct cleanup copy = cleanup_from_settings(t->sides[DESTINATION].settings);
+    struct cleanup cleanup = copy;
+    if (source != NULL) {
+        struct mirror_settings translated = setting_rules_translate(source, &arena);
+        cleanup = cleanup_from_settings(&translated);
+    }
+    t->delete_retention_ms = cleanup.limits[CLEANUP_TOMBSTONE_MS];
+    /* Unless the source has said otherwise, it may be compacted. So may its older records while a
+     * change of its policy is held back, which leaves the copy without one. */
+    bool may_be_compacted =
+        source != NULL ? mirror_settings_get(source, SETTING_POLICY) == NULL : t->is_compacted;
+    t->is_compacted = may_be_compacted || copy.policy == 0 ||
+                      ((cleanup.policy | copy.policy) & POLICY_COMPACT) != 0;
 }
 
 static void take_settings(struct mirror *m, struct topic *t)
@@ -648,11 +545,7 @@ static void take_settings(struct mirror *m, struct topic *t)
         return;
     }
     if (exists) {
-        const char *retention = mirror_settings_find(source, "delete.retention.ms");
-        retention = text_or(retention, mirror_settings_find(destination, "delete.retention.ms"));
-        t->delete_retention_ms = retention != NULL ? strtoll(retention, NULL, 10) : INT64_MAX;
-        t->is_compacted = mirror_settings_has_policy(source, "compact") ||
-                          mirror_settings_has_policy(destination, "compact");
+        take_cleanup(t);
         t->has_mark =
             mirror_source_parse(mirror_settings_find(destination, MIRROR_SOURCE_SETTING), &t->mark);
         t->was_own |= t->has_mark && is_marked_for_source(m, t);
@@ -670,7 +563,17 @@ static void take_settings(struct mirror *m, struct topic *t)
         t->settings_due_ms = mirror_now_ms(m) + SETTINGS_INTERVAL_MS;
     }
     if (source != NULL && follows) {
-        follow_source(m, t);
+        topic_changes_start(m, t);
+    }
+    if (!follows) {
+        t->is_settled = true;
+        t->failing_since_ms = 0;
+    } else if (source == NULL && t->problem == NULL) {
+        /* The change of its state has cleared the problem. */
+        t->settings_due_ms = MIN(t->settings_due_ms, mirror_now_ms(m) + SETTINGS_RETRY_MS);
+    }
+    if (t->state == MIRROR_TOPIC_PROMOTED || t->state == MIRROR_TOPIC_ABSENT) {
+        topic_changes_set_problem(m, t, NULL);
     }
 }
 
@@ -679,7 +582,6 @@ static enum step_result apply_settings(struct mirror *m)
     HASH_FOREACH(t, m->topics) {
         if (t->is_in_pass) {
             take_settings(m, t);
-            t->was_in_pass = true;
         }
     }
     return STEP_NEXT;
@@ -690,7 +592,7 @@ static enum step_result finish_pass(struct mirror *m)
     bool knows_all = true;
     HASH_FOREACH(t, m->topics) {
         knows_all &= t->state == MIRROR_TOPIC_ABSENT || t->problem != NULL ||
-                     (t->was_in_pass && t->state != MIRROR_TOPIC_UNKNOWN);
+                     (t->is_settled && t->state != MIRROR_TOPIC_UNKNOWN);
     }
     m->knows_topics |= knows_all;
     return STEP_NEXT;

@@ -1,5 +1,5 @@
-/* Tests the decisions of a mirror: the batches that it appends, whether the source continues the
- * copy, and the settings that it copies. */
+/* Tests the decisions of a mirror: the batches that it appends, and whether the source continues
+ * the copy. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,6 @@
 #include "common/wire/mirror.h"
 #include "common/wire/record_iterator.h"
 #include "console/mirror/continuity.h"
-#include "console/mirror/topic_settings.h"
 #include "console/mirror/translate.h"
 #include "tests/support/test_main.h"
 
@@ -221,87 +220,11 @@ static void the_last_record_or_marker_is_compared(UNUSED void **state)
     }
 }
 
-/* Parses "a=1 ~b=2 !c=3": a is the topic's own, b is inherited, and c is a built-in default. */
-static struct mirror_settings parse_settings(const char *text, struct arena *arena)
-{
-    struct mirror_settings settings = {0};
-    for (char *rest = text[0] != '\0' ? arena_strdup(arena, text) : NULL; rest != NULL;) {
-        char *value = strsep(&rest, " ");
-        char mark = *value;
-        value += mark == '~' || mark == '!';
-        const char *name = strsep(&value, "=");
-        *PUSH_ITEM(arena, settings) = (struct mirror_setting){name, value,
-                                                              mark == '~' ? MIRROR_SETTING_INHERITED
-                                                              : mark == '!' ? MIRROR_SETTING_DEFAULT
-                                                                            : MIRROR_SETTING_OWN};
-    }
-    return settings;
-}
-
-static void settings_are_copied_unless_they_remove_records(UNUSED void **state)
-{
-    static const struct {
-        const char *source;
-        const char *overrides;
-        const char *destination; /* NULL for a new topic. */
-        const char *changes;
-        const char *held;
-        const char *left_out;
-    } cases[] = {
-        {"~retention.ms=5 !cleanup.policy=delete !compression.type=producer "
-         "~compression.lz4.level=3",
-         "", NULL, "retention.ms=5 cleanup.policy=delete compression.lz4.level=3", "", ""},
-        {"min.insync.replicas=2 remote.storage.enable=true ~flush.ms=1 confluent.x=1", "", NULL, "",
-         "", "min.insync.replicas, remote.storage.enable, confluent.x"},
-        /* Kafka 2.8 accepts a segment.bytes of 14, and Kafka 4.0 raised the minimum (KIP-1030). */
-        {"segment.bytes=14 retention.ms=-5", "", NULL, "segment.bytes=1048576 retention.ms=-1", "",
-         ""},
-        {"retention.ms=5 min.insync.replicas=3", "retention.ms=-1 min.insync.replicas=2", NULL,
-         "retention.ms=-1 min.insync.replicas=2", "", ""},
-        {"retention.ms=9 retention.bytes=-1", "", "retention.ms=5 retention.bytes=7",
-         "retention.ms=9 retention.bytes=-1", "", ""},
-        {"retention.ms=5 retention.bytes=7 segment.ms=1", "",
-         "retention.ms=9 retention.bytes=-1 segment.ms=2", "segment.ms=1",
-         "retention.ms=5 retention.bytes=7", ""},
-        {"delete.retention.ms=0 min.compaction.lag.ms=0", "",
-         "delete.retention.ms=1 min.compaction.lag.ms=1", "",
-         "delete.retention.ms=0 min.compaction.lag.ms=0", ""},
-        {"retention.ms=9", "retention.ms=1", "retention.ms=9", "", "retention.ms=1", ""},
-        {"cleanup.policy=compact", "", "cleanup.policy=delete", "", "cleanup.policy=compact", ""},
-        {"cleanup.policy=delete", "", "cleanup.policy=compact", "", "cleanup.policy=delete", ""},
-        {"cleanup.policy=compact", "", "cleanup.policy=compact,delete", "cleanup.policy=compact",
-         "", ""},
-        {"cleanup.policy=delete,compact min.cleanable.dirty.ratio=1.0E-4", "",
-         "cleanup.policy=compact,delete min.cleanable.dirty.ratio=0.0001", "", "", ""},
-        {"!compression.type=producer", "", "compression.type=gzip", "compression.type=producer", "",
-         ""},
-        {"!compression.type=producer", "", "~compression.type=gzip", "", "", ""},
-    };
-    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
-        LOCAL_ARENA(arena);
-        struct mirror_settings source = parse_settings(c->source, &arena);
-        struct mirror_settings overrides = parse_settings(c->overrides, &arena);
-        struct mirror_settings destination =
-            parse_settings(c->destination != NULL ? c->destination : "", &arena);
-        struct mirror_settings_plan plan = mirror_settings_plan(
-            &source, &overrides, c->destination != NULL ? &destination : NULL, &arena);
-        const char *changes = "";
-        FOR_EACH_ITEM(setting, plan.changes) {
-            changes = arena_printf(&arena, "%s%s%s=%s", changes, changes[0] != '\0' ? " " : "",
-                                   setting->name, setting->value);
-        }
-        assert_string_equal(changes, c->changes);
-        assert_string_equal(plan.held, c->held);
-        assert_string_equal(plan.left_out, c->left_out);
-    }
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(batches_keep_their_offsets_and_gaps_are_filled),
         cmocka_unit_test(a_bad_batch_ends_the_append_and_is_named_when_it_comes_first),
-        cmocka_unit_test(the_last_record_or_marker_is_compared),
-        cmocka_unit_test(settings_are_copied_unless_they_remove_records)};
+        cmocka_unit_test(the_last_record_or_marker_is_compared)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
