@@ -1,5 +1,9 @@
 #include "common/wire/mirror.h"
 
+#include "common/wire/mirror_status.h"
+
+#define DIFFERENCES_PREFIX " differences="
+
 bool mirror_source_parse(const char *text, struct mirror_source *out)
 {
     const char *slash = text != NULL ? strrchr(text, '/') : NULL;
@@ -93,23 +97,35 @@ struct mirror_counts mirror_count_batches(const uint8_t *data, size_t size)
     return counts;
 }
 
-const char *mirror_state_name(enum mirror_state state)
-{
-    static const char *const names[MIRROR_STATE_COUNT] = {"following", "first-copy", "retrying",
-                                                          "stopped"};
-    ASSERT(state < MIRROR_STATE_COUNT);
-    return names[state];
-}
+/* A broker of release 0.13.0 ignores a report that begins with another word. It shows an incomplete
+ * copy as "retrying", with the same text. */
+static const char *const state_words[MIRROR_STATE_COUNT] = {[MIRROR_FOLLOWING] = "following",
+                                                            [MIRROR_FIRST_COPY] = "first-copy",
+                                                            [MIRROR_INCOMPLETE] = "retrying",
+                                                            [MIRROR_RETRYING] = "retrying",
+                                                            [MIRROR_STOPPED] = "stopped"};
 
 const char *mirror_report_format(const struct mirror_report *report, struct arena *arena)
 {
+    ASSERT(report->state < MIRROR_STATE_COUNT);
+    bool lacks_records = report->missing_from < report->missing_to;
+    char *differences = arena_strdup(arena, report->differences);
+    for (char *at = strchr(differences, ';'); at != NULL; at = strchr(at, ';')) {
+        *at = ',';
+    }
     return arena_printf(
         arena,
         "%s copied=%" PRId64 " epoch=%" PRId32 " end=%" PRId64 " seen=%" PRId64 " lag=%" PRId64
-        " first=%" PRId64 " time=%" PRId64 " offsets=%" PRId64 " source=%" PRId64 ";%s",
-        mirror_state_name(report->state), report->copied_end, report->copied_epoch,
-        report->source_end, report->seen_age_ms, report->lag_ms, report->first_copy_end,
-        report->time_ms, report->offsets_time_ms, report->source_checksum, report->text);
+        " first=%" PRId64 " time=%" PRId64 " offsets=%" PRId64 " source=%" PRId64 " chosen=%" PRId64
+        "%s%s%s%s;%s",
+        state_words[report->state], report->copied_end, report->copied_epoch, report->source_end,
+        report->seen_age_ms, report->lag_ms, report->first_copy_end, report->time_ms,
+        report->offsets_time_ms, report->source_checksum, report->chosen_settings,
+        report->state == MIRROR_INCOMPLETE ? " incomplete=1" : "",
+        lacks_records ? arena_printf(arena, " missing=%" PRId64 " start=%" PRId64,
+                                     report->missing_from, report->missing_to)
+                      : "",
+        differences[0] != '\0' ? DIFFERENCES_PREFIX : "", differences, report->text);
 }
 
 /* Reads `prefix` and a number from *text, and advances it. */
@@ -125,34 +141,65 @@ static bool take_number(const char **text, const char *prefix, int64_t max, int6
     return end > digits && *out >= -1 && *out <= max;
 }
 
+static bool take_optional_number(const char **text, const char *prefix, int64_t max, int64_t *out)
+{
+    return !starts_with(*text, prefix) || take_number(text, prefix, max, out);
+}
+
 bool mirror_report_parse(const char *text, struct mirror_report *out)
 {
     const int64_t max = INT64_C(1) << 62;
-    int state = text != NULL
-                    ? FIND_INDEX(i, MIRROR_STATE_COUNT,
-                                 starts_with(text, mirror_state_name((enum mirror_state)i)))
-                    : -1;
+    int state =
+        text != NULL ? FIND_INDEX(i, MIRROR_STATE_COUNT, starts_with(text, state_words[i])) : -1;
     if (state < 0) {
         return false;
     }
-    *out = (struct mirror_report){.state = (enum mirror_state)state};
-    text += strlen(mirror_state_name(out->state));
+    *out = (struct mirror_report){.state = (enum mirror_state)state, .chosen_settings = -1};
+    text += strlen(state_words[state]);
     int64_t epoch;
+    int64_t incomplete = 0;
     if (!take_number(&text, " copied=", max, &out->copied_end) ||
         !take_number(&text, " epoch=", INT32_MAX, &epoch) ||
         !take_number(&text, " end=", max, &out->source_end) ||
         !take_number(&text, " seen=", max, &out->seen_age_ms) ||
         !take_number(&text, " lag=", max, &out->lag_ms) ||
         !take_number(&text, " first=", max, &out->first_copy_end) ||
-        (starts_with(text, " time=") && !take_number(&text, " time=", max, &out->time_ms)) ||
-        (starts_with(text, " offsets=") &&
-         !take_number(&text, " offsets=", max, &out->offsets_time_ms)) ||
-        (starts_with(text, " source=") &&
-         !take_number(&text, " source=", max, &out->source_checksum))) {
+        !take_optional_number(&text, " time=", max, &out->time_ms) ||
+        !take_optional_number(&text, " offsets=", max, &out->offsets_time_ms) ||
+        !take_optional_number(&text, " source=", max, &out->source_checksum) ||
+        !take_optional_number(&text, " chosen=", max, &out->chosen_settings) ||
+        !take_optional_number(&text, " incomplete=", 1, &incomplete) ||
+        !take_optional_number(&text, " missing=", max, &out->missing_from) ||
+        !take_optional_number(&text, " start=", max, &out->missing_to)) {
         return false;
     }
     out->copied_epoch = (int32_t)epoch;
-    const char *rest = strchr(text, ';'); /* A later release may add numbers before it. */
-    snprintf(out->text, sizeof out->text, "%s", rest != NULL ? rest + 1 : "");
-    return rest != NULL;
+    if (out->state == MIRROR_INCOMPLETE && incomplete != 1) {
+        out->state = MIRROR_RETRYING;
+    }
+    /* A later release may add numbers before these two. */
+    const char *differences = strstr(text, DIFFERENCES_PREFIX);
+    const char *rest = strchr(text, ';');
+    if (rest == NULL) {
+        return false;
+    }
+    if (differences != NULL && differences < rest) {
+        differences += strlen(DIFFERENCES_PREFIX);
+        memcpy(out->differences, differences,
+               MIN((size_t)(rest - differences), sizeof out->differences - 1));
+    }
+    snprintf(out->text, sizeof out->text, "%s", rest + 1);
+    return true;
+}
+
+bool mirror_report_is_repetition(const struct mirror_report *a, const struct mirror_report *b)
+{
+    return a->state == b->state && a->copied_end == b->copied_end &&
+           a->copied_epoch == b->copied_epoch && a->source_end == b->source_end &&
+           (a->lag_ms > MIRROR_BEHIND_MS) == (b->lag_ms > MIRROR_BEHIND_MS) &&
+           a->first_copy_end == b->first_copy_end &&
+           (a->offsets_time_ms > 0) == (b->offsets_time_ms > 0) &&
+           a->source_checksum == b->source_checksum && a->missing_from == b->missing_from &&
+           a->missing_to == b->missing_to && a->chosen_settings == b->chosen_settings &&
+           strcmp(a->differences, b->differences) == 0 && strcmp(a->text, b->text) == 0;
 }

@@ -71,9 +71,15 @@ struct mirror_counts {
 struct mirror_counts mirror_count_batches(const uint8_t *data, size_t size);
 
 /* A mirror reports on each partition every MIRROR_REPORT_INTERVAL_MS. A report is the metadata of
- * the offset -1 of this group on the destination, so it is replicated, and outlives the mirror. */
+ * the offset -1 of this group on the destination, so it is replicated, and outlives the mirror. The
+ * coordinator stores a report that only repeats the last one every MIRROR_REPORT_STORE_MS. */
 #define MIRROR_REPORT_GROUP "barnabas-mirror"
-enum { MIRROR_REPORT_INTERVAL_MS = 5000, MIRROR_REPORT_TEXT_BYTES = 400 };
+enum {
+    MIRROR_REPORT_INTERVAL_MS = 5000,
+    MIRROR_REPORT_STORE_MS = 300000,
+    MIRROR_REPORT_TEXT_BYTES = 400,
+    MIRROR_REPORT_DIFFERENCES_BYTES = 200
+};
 
 /* Begins the text of a failure that concerns the groups' offsets or a topic that the destination
  * lacks. Those have no reports of their own, so the report of some healthy partition carries it. */
@@ -83,6 +89,7 @@ enum { MIRROR_REPORT_INTERVAL_MS = 5000, MIRROR_REPORT_TEXT_BYTES = 400 };
 enum mirror_state {
     MIRROR_FOLLOWING,
     MIRROR_FIRST_COPY, /* It copies what the source had when the partition was created. */
+    MIRROR_INCOMPLETE, /* It lacks records or offsets, or will remove what the source keeps. */
     MIRROR_RETRYING,   /* One of the clusters has been failing for a while. */
     MIRROR_STOPPED,    /* The source does not continue the copy, or its records are unusable. */
     MIRROR_STATE_COUNT
@@ -98,19 +105,27 @@ struct mirror_report {
     int64_t lag_ms;         /* The destination has everything that the source had this long ago. */
     int64_t first_copy_end; /* The source's high watermark when the copy began, or -1. */
     int64_t time_ms; /* The mirror's own Unix time, or 0. The next mirror continues from it. */
-    /* By the same clock, when the groups' copied offsets were read, or 0 if none were copied. */
+    /* The destination has the offsets that the groups had committed in this partition at this time,
+     * by the same clock, or later ones. It is 0 until they have been copied. */
     int64_t offsets_time_ms;
     /* The CRC-32C of the source's cluster id, or 0. It outlasts MIRROR_SOURCE_SETTING. */
     int64_t source_checksum;
-    /* The cause and the remedy for the last two states. Otherwise empty, or a notice, such as a
+    /* The copy starts at missing_to, but the source still keeps records from missing_from on. Both
+     * are 0 if the copy lacks none. */
+    int64_t missing_from;
+    int64_t missing_to;
+    int64_t chosen_settings; /* Those that the mirror's options override, as bits; -1 if unknown. */
+    /* In partition 0, the settings that will behave differently after a promotion, or "". */
+    char differences[MIRROR_REPORT_DIFFERENCES_BYTES];
+    /* The cause and the remedy for the last three states. Otherwise empty, or a notice, such as a
      * changed setting that awaits confirmation. A notice about a topic is in partition 0. */
     char text[MIRROR_REPORT_TEXT_BYTES];
 };
 
-/* Returns "following", "first-copy", "retrying" or "stopped". */
-const char *mirror_state_name(enum mirror_state state);
 /* The text is readable, because Kafka's tools show it: "following copied=120 epoch=3 ...". */
 const char *mirror_report_format(const struct mirror_report *report, struct arena *arena);
 /* Accepts any text, or NULL. Returns false unless it is a report. No number is then below -1 or
  * above 2^62. */
 bool mirror_report_parse(const char *text, struct mirror_report *out);
+/* Returns true if nothing but time has passed between the two reports. */
+bool mirror_report_is_repetition(const struct mirror_report *a, const struct mirror_report *b);

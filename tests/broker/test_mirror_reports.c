@@ -2,6 +2,7 @@
  * offsets make of a mirror's commits. */
 #include "tests/broker/single_broker_fixture.h"
 
+#include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/mirror_reports.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"
@@ -313,6 +314,95 @@ static void test_reports_through_the_life_of_a_topic(UNUSED void **state)
     assert_string_equal(statuses_of(conn), "a.b starting 1");
 }
 
+static void test_an_incomplete_copy_ranks_below_a_failure(UNUSED void **state)
+{
+    struct mirror_summary summary = {0};
+    add(&summary, 0, "following copied=0 epoch=0 end=9 seen=0 lag=400000 first=0;", 0);
+    add(&summary, 1, "retrying copied=9 epoch=0 end=9 seen=0 lag=0 first=0 incomplete=1;lacks", 0);
+    assert_int_equal(summary.status, MIRROR_STATUS_INCOMPLETE);
+    add(&summary, 2, "retrying copied=9 epoch=0 end=9 seen=0 lag=0 first=0;no leader", 0);
+    assert_true(summary.status == MIRROR_STATUS_RETRYING && summary.status_partitions == 1);
+    assert_string_equal(summary.text, "no leader");
+}
+
+static int64_t count_stored_records(void)
+{
+    enum kafka_error error;
+    return coordinator_end_offset(
+        &groups_find_shard(node->broker->groups, wire_str(MIRROR_REPORT_GROUP), &error)->base);
+}
+
+/* Reports as an idle mirror does, and returns the last report. */
+static const char *report_idly(const char *name, int32_t count, int64_t duration_ms)
+{
+    const char *text = NULL;
+    for (int64_t time_ms = 0; time_ms < duration_ms; time_ms += MIRROR_REPORT_INTERVAL_MS) {
+        one_broker_run(node, MIRROR_REPORT_INTERVAL_MS);
+        text = arena_printf(
+            &arena, "following copied=9 epoch=0 end=9 seen=0 lag=0 first=5 time=%" PRId64 ";",
+            time_ms);
+        report(name, count, text);
+        assert_string_equal(statuses_of(conn),
+                            arena_printf(&arena, "%s following %d", name, count));
+    }
+    return text;
+}
+
+static void test_repeated_reports_are_rarely_stored(UNUSED void **state)
+{
+    enum { COUNT = 120, PASSES = MIRROR_REPORT_STORE_MS / MIRROR_REPORT_INTERVAL_MS };
+    START(NULL);
+    create_offsets_topic();
+    create_mirror("m", COUNT);
+    report_idly("m", COUNT, MIRROR_REPORT_INTERVAL_MS);
+    int64_t before = count_stored_records();
+    const char *last = report_idly("m", COUNT, MIRROR_REPORT_STORE_MS);
+    assert_in_range(count_stored_records() - before, COUNT, COUNT * PASSES / 30);
+    for (int32_t i = 0; i < COUNT; i++) {
+        assert_true(wire_str_is(fetch_offset(MIRROR_REPORT_GROUP, "m")[i].metadata, last));
+    }
+
+    before = count_stored_records();
+    report("m", COUNT, FOLLOWING);
+    assert_int_equal(count_stored_records() - before, COUNT);
+    assert_true(wire_str_is(fetch_offset(MIRROR_REPORT_GROUP, "m")[1].metadata, FOLLOWING));
+
+    report_idly("m", COUNT, MIRROR_SILENT_MS);
+    one_broker_run(node, MIRROR_SILENT_MS - MIRROR_REPORT_INTERVAL_MS);
+    assert_string_equal(statuses_of(conn), "m following 120");
+    one_broker_run(node, MIRROR_REPORT_INTERVAL_MS);
+    assert_string_equal(statuses_of(conn), "m silent 120");
+}
+
+static void restart(void)
+{
+    raw_conn_free(conn);
+    sim_node_crash(node->node, SIM_KILL);
+    broker_free(node->broker);
+    sim_node_restart(node->node);
+    one_broker_start(node);
+    one_broker_run(node, 3000);
+    conn = raw_conn_new(node);
+}
+
+static void test_a_new_coordinator_waits_for_the_mirror_once(UNUSED void **state)
+{
+    START(NULL);
+    create_offsets_topic();
+    create_mirror("m", 60);
+    report_idly("m", 60, 2 * MIRROR_SILENT_MS);
+    restart();
+    assert_true(starts_with(statuses_of(conn), "m starting "));
+    report_idly("m", 60, 2 * MIRROR_SILENT_MS);
+
+    restart();
+    one_broker_run(node, MIRROR_SILENT_MS);
+    assert_string_equal(statuses_of(conn), "m silent 60");
+    one_broker_run(node, MIRROR_REPORT_STORE_MS);
+    restart();
+    assert_string_equal(statuses_of(conn), "m silent 60");
+}
+
 static void test_minimal_detail_keeps_the_totals(UNUSED void **state)
 {
     START("metrics.detail=minimal", NULL);
@@ -395,6 +485,9 @@ TEST_MAIN()
         cmocka_unit_test(test_a_topic_has_the_text_of_its_worst_partition),
         cmocka_unit_test_teardown(test_a_mirror_that_never_reports, stop),
         cmocka_unit_test_teardown(test_reports_through_the_life_of_a_topic, stop),
+        cmocka_unit_test(test_an_incomplete_copy_ranks_below_a_failure),
+        cmocka_unit_test_teardown(test_repeated_reports_are_rarely_stored, stop),
+        cmocka_unit_test_teardown(test_a_new_coordinator_waits_for_the_mirror_once, stop),
         cmocka_unit_test_teardown(test_minimal_detail_keeps_the_totals, stop),
         cmocka_unit_test_teardown(test_only_described_topics_are_listed, stop),
         cmocka_unit_test_teardown(test_a_standby_group_is_ordinary_after_a_promotion, stop),

@@ -3,15 +3,19 @@
  *
  * Happy path: every broker keeps a list of the mirror topics, and the coordinator of
  * MIRROR_REPORT_GROUP joins it with that group's offsets. Other topics cost nothing.
+ * A report that only repeats the stored one stays in the coordinator's memory, so that an idle
+ * mirror does not fill __consumer_offsets.
  * Failure modes: a partition without a valid report is silent once it has lacked one for
- * MIRROR_SILENT_MS. A restart of the broker begins that period again. While the group has no
- * coordinator, no broker has a summary. */
+ * MIRROR_SILENT_MS. A restart of the broker begins that period again. A new coordinator has only
+ * the stored reports, which may be MIRROR_REPORT_STORE_MS older than the last ones, so it gives
+ * their mirror that period too. While the group has no coordinator, no broker has a summary. */
 #pragma once
 
 #include "broker/metadata/image.h"
 #include "common/wire/mirror.h"
 #include "common/wire/mirror_status.h"
 
+struct committed_offset;
 struct groups;
 
 /* A part of struct groups. It starts zeroed. */
@@ -19,6 +23,7 @@ struct mirror_reports {
     struct pmap topics;       /* The mirror topics, by name. */
     int64_t group_deleted_ms; /* When MIRROR_REPORT_GROUP was last deleted, in monotonic time. */
     int64_t promoted_ms;      /* The Unix time of the last promotion that this process saw, or 0. */
+    bool stores_repetitions;  /* A broker of release 0.13.0 may become the coordinator. */
 };
 
 struct mirror_summary {
@@ -63,6 +68,14 @@ enum mirror_scan_step mirror_reports_scan(struct groups *groups, struct mirror_s
  * `age_ms` is the time since the report, or for which the partition has lacked one. */
 void mirror_reports_add(struct mirror_summary *summary, int32_t partition,
                         const struct mirror_report *report, int64_t age_ms);
+
+/* Returns true if `text` only repeats the `stored` report, which may be NULL, and need not be
+ * written to the log. It then keeps a copy of the text. */
+bool mirror_reports_keep_repetition(struct groups *groups, const struct image_topic *topic,
+                                    const struct committed_offset *stored, struct wire_str text);
+/* Returns the last report for an offset of MIRROR_REPORT_GROUP: its metadata, or a repetition. */
+const char *mirror_reports_find_latest(const struct groups *groups, struct wire_str topic,
+                                       const struct committed_offset *stored);
 
 /* Updates the list of mirror topics, after groups->image has changed. */
 void mirror_reports_apply(struct groups *groups, const struct image_delta *delta);

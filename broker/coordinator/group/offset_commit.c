@@ -312,6 +312,12 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
     const struct committed_offset *old = find_offset(commit, key.topic, partition);
     if (commit->mirror != NULL) {
         RETURN_IF_ERROR(check_mirrored_offset(commit, topic, old, now_ms));
+        /* The first report is always written, so that a replaced coordinator fails the request. */
+        if (commit->error == KAFKA_NONE && commit->records.count > 0 &&
+            wire_str_is(commit->group_id, MIRROR_REPORT_GROUP) &&
+            mirror_reports_keep_repetition(commit->service, topic, old, metadata)) {
+            return KAFKA_NONE;
+        }
     }
     RETURN_IF_ERROR(check_position(commit, topic, partition, offset, leader_epoch));
     if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, old, topic, metadata)) {

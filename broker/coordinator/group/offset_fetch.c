@@ -126,7 +126,11 @@ static fetched_offset lookup_offset(struct coordinator_call *call, int32_t parti
     found.committed_leader_epoch = offset->value.leader_epoch;
     if (offset->value.metadata != NULL &&
         (fetch->at.requested_count < 0 || is_first_metadata(fetch, partition))) {
-        found.metadata = coordinator_call_str(call, offset->value.metadata);
+        bool is_report =
+            offset->value.is_mirrored && strcmp(fetch->group->id, MIRROR_REPORT_GROUP) == 0;
+        found.metadata = coordinator_call_str(
+            call, is_report ? mirror_reports_find_latest(fetch->loop.service, topic, offset)
+                            : offset->value.metadata);
     }
     return found;
 }

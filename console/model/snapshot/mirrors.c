@@ -31,9 +31,10 @@ static struct field_value lag_of(const struct model *m, const struct model_topic
 struct field_value mirrors_lag_records(const struct model *m, const struct model_topic *t)
 {
     /* A mirror that fails may not have seen the records that the source has received since. */
-    return t->mirror == NULL
-               ? value_number(MODEL_NONE)
-               : lag_of(m, t, t->mirror->lag_records, t->mirror->status < MIRROR_STATUS_RETRYING);
+    return t->mirror == NULL ? value_number(MODEL_NONE)
+                             : lag_of(m, t, t->mirror->lag_records,
+                                      mirror_status_severity(t->mirror->status) <
+                                          mirror_status_severity(MIRROR_STATUS_RETRYING));
 }
 
 struct field_value mirrors_lag_ms(const struct model *m, const struct model_topic *t)

@@ -26,6 +26,7 @@ static void message_value(const struct row *row, struct cell *c)
     const struct topic_mirror *mirror = ((const struct model_topic *)row->item)->mirror;
     bool names_partition =
         (mirror->status >= MIRROR_STATUS_RETRYING || mirror->text_partition > 0) &&
+        mirror->status != MIRROR_STATUS_INCOMPLETE && /* That text names its subject. */
         !starts_with(text_or(mirror->text, ""), MIRROR_REPORT_ELSEWHERE);
     cell_text(c, mirror->text == NULL ? ""
                  : names_partition

@@ -123,11 +123,59 @@ static void a_report_is_parsed_as_it_was_formatted(UNUSED void **state)
                                        .lag_ms = 5,
                                        .first_copy_end = 6,
                                        .time_ms = 7,
+                                       .missing_from = 8,
+                                       .missing_to = 9,
+                                       .chosen_settings = 10,
+                                       .differences = "a=b;c",
                                        .text = "a cause; a remedy"};
         assert_true(mirror_report_parse(mirror_report_format(&report, &arena), &parsed));
         assert_int_equal(parsed.state, report.state);
+        assert_true(parsed.missing_from == 8 && parsed.missing_to == 9);
+        assert_string_equal(parsed.differences, "a=b,c");
+        assert_string_equal(parsed.text, report.text);
         assert_string_equal(mirror_report_format(&parsed, &arena),
                             mirror_report_format(&report, &arena));
+    }
+}
+
+static void reports_are_compatible_with_release_0_13(UNUSED void **state)
+{
+    LOCAL_ARENA(arena);
+    struct mirror_report report;
+    assert_true(mirror_report_parse("retrying copied=1 epoch=2 end=3 seen=4 lag=5 first=6 time=7 "
+                                    "offsets=8 source=9;no differences=here; wait",
+                                    &report));
+    assert_true(report.state == MIRROR_RETRYING && report.offsets_time_ms == 8 &&
+                report.source_checksum == 9 && report.chosen_settings == -1 &&
+                report.missing_to == 0 && report.differences[0] == '\0');
+
+    /* That release reads this much, and skips the rest up to the semicolon. */
+    report.state = MIRROR_INCOMPLETE;
+    assert_string_equal(mirror_report_format(&report, &arena),
+                        "retrying copied=1 epoch=2 end=3 seen=4 lag=5 first=6 time=7 offsets=8 "
+                        "source=9 chosen=-1 incomplete=1;no differences=here; wait");
+}
+
+static void only_the_times_of_a_repetition_differ(UNUSED void **state)
+{
+    const struct mirror_report earlier = {.offsets_time_ms = 1};
+    assert_true(mirror_report_is_repetition(
+        &earlier, &(struct mirror_report){
+                      .seen_age_ms = 9, .lag_ms = 9, .time_ms = 9, .offsets_time_ms = 9}));
+#define CHANGED(...)                                                                               \
+    {                                                                                              \
+        .offsets_time_ms = 1, __VA_ARGS__                                                          \
+    }
+    const struct mirror_report changes[] = {
+        {.offsets_time_ms = 0},        CHANGED(.state = MIRROR_INCOMPLETE),
+        CHANGED(.copied_end = 1),      CHANGED(.copied_epoch = 1),
+        CHANGED(.source_end = 1),      CHANGED(.lag_ms = 300001),
+        CHANGED(.first_copy_end = 1),  CHANGED(.source_checksum = 1),
+        CHANGED(.missing_from = 1),    CHANGED(.missing_to = 1),
+        CHANGED(.chosen_settings = 1), CHANGED(.differences = "a"),
+        CHANGED(.text = "a")};
+    FOR_EACH(report, changes, ARRAY_LENGTH(changes)) {
+        assert_false(mirror_report_is_repetition(&earlier, report));
     }
 }
 
@@ -169,6 +217,8 @@ TEST_MAIN()
         cmocka_unit_test(no_other_batch_is_a_marker),
         cmocka_unit_test(counting_skips_markers_and_is_bounded),
         cmocka_unit_test(a_report_is_parsed_as_it_was_formatted),
+        cmocka_unit_test(reports_are_compatible_with_release_0_13),
+        cmocka_unit_test(only_the_times_of_a_repetition_differ),
         cmocka_unit_test(other_text_is_no_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
