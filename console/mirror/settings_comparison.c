@@ -40,6 +40,13 @@ static void compare_setting(struct comparer *c, const char *name, const char *so
     }
 }
 
+/* Returns true if every source has such a rule, even one that does not describe it. */
+static bool is_universal(const char *name)
+{
+    return str_equal(name, SETTING_POLICY) || str_equal(name, "retention.ms") ||
+           str_equal(name, "max.message.bytes") || str_equal(name, "message.timestamp.type");
+}
+
 static void compare_copied_settings(struct comparer *c, const struct mirror_settings *translated)
 {
     FOR_EACH(rule, setting_rules, setting_rule_count) {
@@ -48,9 +55,9 @@ static void compare_copied_settings(struct comparer *c, const struct mirror_sett
         if (described != NULL && setting_rules_is_left_out(described)) {
             value = described->value;
         }
-        /* Of the settings that a source does not describe, only these two matter to producers. */
-        if (value != NULL || str_equal(rule->name, "max.message.bytes") ||
-            str_equal(rule->name, "message.timestamp.type")) {
+        if (described == NULL && is_universal(rule->name)) {
+            compare_setting(c, rule->name, NULL);
+        } else if (value != NULL) {
             compare_setting(c, rule->name, value);
         }
     }
@@ -117,6 +124,7 @@ struct mirror_settings_comparison mirror_settings_compare(const struct mirror_to
     c.result.keeps_less_by_choice = keeps_less && !c.result.keeps_less;
     c.result.source_retention_ms = cleanup_effective_limit(&c.source, CLEANUP_AGE_MS);
     c.result.source_retention_bytes = cleanup_effective_limit(&c.source, CLEANUP_SIZE_BYTES);
+    c.result.copy_retention_ms = cleanup_effective_limit(&c.copy, CLEANUP_AGE_MS);
     c.result.text = describe_differences(&c);
     return c.result;
 }

@@ -28,9 +28,10 @@ struct mirror_settings_comparison {
      * from an override. */
     bool keeps_less;
     bool keeps_less_by_choice;
-    /* INT64_MAX unless the source deletes by that measure. */
+    /* INT64_MAX unless that side deletes by that measure. */
     int64_t source_retention_ms;
     int64_t source_retention_bytes;
+    int64_t copy_retention_ms;
     /* The differences, as "retention.ms=5 (source: 9), replicas=1 (source: 3)", or "". */
     const char *text;
 };

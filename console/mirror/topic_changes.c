@@ -274,6 +274,18 @@ static void add_partitions(struct mirror *m, struct update *u)
     send_call(call, WIRE_CREATE_PARTITIONS);
 }
 
+/* Returns true if neither the source nor the operator has said how long records are kept. */
+static bool lacks_retention(const struct mirror_topic_facts *facts)
+{
+    static const char *const names[] = {SETTING_POLICY, "retention.ms", "retention.bytes"};
+    const char *policy = mirror_settings_find(facts->source, SETTING_POLICY);
+    bool is_described =
+        policy != NULL && (setting_rules_parse_policy(policy) == POLICY_COMPACT ||
+                           mirror_settings_get(facts->source, "retention.ms") != NULL);
+    return !is_described && !ARRAY_ANY(name, names, ARRAY_LENGTH(names),
+                                       mirror_settings_get(facts->overrides, *name) != NULL);
+}
+
 /* Returns what an operator should know of a copy that lacks nothing, or NULL. */
 static const char *describe_notice(const struct mirror *m, const struct update *u,
                                    const struct mirror_settings_plan *plan, char out[TEXT_MAX])
@@ -305,10 +317,9 @@ static const char *describe_notice(const struct mirror *m, const struct update *
                            "alter %s --replication-factor %d` on the destination",
                            QUANTITY(facts->copy_replicas), facts->source_replicas, name, replicas);
     }
-    if (mirror_settings_get(facts->source, SETTING_POLICY) == NULL &&
-        facts->overrides->count == 0) {
-        return "the source does not describe the topic's settings, so the copy keeps all records; "
-               "to limit that, give the mirror --config retention.ms=7d or another setting";
+    if (lacks_retention(facts)) {
+        return "the source does not describe the topic's retention, so the copy keeps all records; "
+               "to limit that, give the mirror an option such as --config retention.ms=7d";
     }
     return NULL;
 }

@@ -235,6 +235,23 @@ static void warn_of_unused_exclusions(struct mirror *m, const struct metadata_re
     }
 }
 
+/* Notes the topics that the listing lacks, and updates all states. */
+static void finish_listing(struct mirror *m, enum side side)
+{
+    HASH_FOREACH(t, m->topics) {
+        if (t->sides[side].exists && t->sides[side].listing != m->clusters[side].listing_count) {
+            t->sides[side].exists = false;
+            t->sides[side].partition_count = 0;
+            if (side == DESTINATION) {
+                forget_destination(m, t);
+            }
+        }
+        if (m->clusters[SOURCE].listing_count > 0 && m->clusters[DESTINATION].listing_count > 0) {
+            update_state(m, t);
+        }
+    }
+}
+
 static void on_listed(struct call *call, const struct client_result *result)
 {
     struct mirror *m = call->mirror;
@@ -257,9 +274,7 @@ static void on_listed(struct call *call, const struct client_result *result)
         mirror_log(m, false, "the %s answers again", mirror_side_name(call->side));
         MEM_FREE_AND_NULL(c->failure);
     }
-    if (c->listing_count++ == 0 && call->side == SOURCE && m->exclusions.count > 0) {
-        warn_of_unused_exclusions(m, response, &call->arena);
-    }
+    c->listing_count++;
     c->broker_count = (size_t)MAX(response->brokers.count, 0);
     c->brokers = mem_realloc(c->brokers, (c->broker_count + 1) * sizeof *c->brokers);
     for (size_t i = 0; i < c->broker_count; i++) {
@@ -271,18 +286,10 @@ static void on_listed(struct call *call, const struct client_result *result)
             take_listed_topic(m, call->side, t, in);
         }
     }
-    HASH_FOREACH(t, m->topics) {
-        if (t->sides[call->side].exists && t->sides[call->side].listing != c->listing_count) {
-            t->sides[call->side].exists = false;
-            t->sides[call->side].partition_count = 0;
-            if (call->side == DESTINATION) {
-                forget_destination(m, t);
-            }
-        }
-        if (m->clusters[SOURCE].listing_count > 0 && m->clusters[DESTINATION].listing_count > 0) {
-            update_state(m, t);
-        }
+    if (c->listing_count == 1 && call->side == SOURCE) {
+        warn_of_unused_exclusions(m, response, &call->arena);
     }
+    finish_listing(m, call->side);
 }
 
 void mirror_list_topics(struct mirror *m, enum side side, struct job *job)
@@ -534,9 +541,28 @@ static void take_cleanup(struct topic *t)
                       ((cleanup.policy | copy.policy) & POLICY_COMPACT) != 0;
 }
 
+static void follow_source(struct mirror *m, struct topic *t)
+{
+    bool follows = t->state == MIRROR_TOPIC_MIRRORED ||
+                   (t->state == MIRROR_TOPIC_NEW && !m->options.is_for_promotion);
+    if (!follows) {
+        t->settings_due_ms = mirror_now_ms(m) + SETTINGS_INTERVAL_MS;
+        t->is_settled = true;
+        t->failing_since_ms = 0;
+    } else if (t->sides[SOURCE].settings != NULL) {
+        t->settings_due_ms = mirror_now_ms(m) + SETTINGS_INTERVAL_MS;
+        topic_changes_start(m, t);
+    } else if (t->problem == NULL) {
+        /* The source may have refused, but a change of the topic's state has cleared that. */
+        t->settings_due_ms = MIN(t->settings_due_ms, mirror_now_ms(m) + SETTINGS_RETRY_MS);
+    }
+    if (t->state == MIRROR_TOPIC_PROMOTED || t->state == MIRROR_TOPIC_ABSENT) {
+        topic_changes_set_problem(m, t, NULL);
+    }
+}
+
 static void take_settings(struct mirror *m, struct topic *t)
 {
-    const struct mirror_settings *source = t->sides[SOURCE].settings;
     const struct mirror_settings *destination = t->sides[DESTINATION].settings;
     bool exists = t->sides[DESTINATION].exists;
     if (exists &&
@@ -557,24 +583,7 @@ static void take_settings(struct mirror *m, struct topic *t)
         t->knows_mark = true;
         update_state(m, t);
     }
-    bool follows = t->state == MIRROR_TOPIC_MIRRORED ||
-                   (t->state == MIRROR_TOPIC_NEW && !m->options.is_for_promotion);
-    if (source != NULL || !follows) {
-        t->settings_due_ms = mirror_now_ms(m) + SETTINGS_INTERVAL_MS;
-    }
-    if (source != NULL && follows) {
-        topic_changes_start(m, t);
-    }
-    if (!follows) {
-        t->is_settled = true;
-        t->failing_since_ms = 0;
-    } else if (source == NULL && t->problem == NULL) {
-        /* The change of its state has cleared the problem. */
-        t->settings_due_ms = MIN(t->settings_due_ms, mirror_now_ms(m) + SETTINGS_RETRY_MS);
-    }
-    if (t->state == MIRROR_TOPIC_PROMOTED || t->state == MIRROR_TOPIC_ABSENT) {
-        topic_changes_set_problem(m, t, NULL);
-    }
+    follow_source(m, t);
 }
 
 static enum step_result apply_settings(struct mirror *m)

@@ -1,4 +1,4 @@
-"""The settings and replicas of mirror topics: a copy keeps what its source keeps, and applications meet the source's rules afterwards."""
+"""A mirror topic keeps what its source keeps, and applications meet the source's rules afterwards."""
 
 import time
 
@@ -89,7 +89,7 @@ def test_a_refused_retention_is_an_incident_and_costs_no_record(pair):
     for topic in topics:
         pair.source.alter(topic, {'retention.ms': str(9 * HOUR_MS), 'max.message.bytes': '3000000'})
     mirror.wait_log(
-        'refused.retention is not mirrored completely: the copy has its cleanup turned off.*retention.ms=32400000: POLICY_VIOLATION'
+        'refused.retention is not mirrored completely: .*cleanup turned off.*retention.ms=32400000: POLICY'
     )
     mirror.wait_log(
         'refused.both is not mirrored completely: the copy removes records that the source keeps.*retention.ms=32400000'

@@ -53,76 +53,76 @@ static const char *format(const struct mirror_settings *settings, struct arena *
     return text;
 }
 
+static const struct {
+    const char *source;
+    const char *overrides;
+    const char *expected; /* A name without a value is not set. */
+    const char *left_out;
+} new_topics[] = {
+    {"!cleanup.policy=delete ~retention.ms=5 !compression.type=producer "
+     "~compression.lz4.level=3 !segment.ms=7",
+     "",
+     "cleanup.policy=delete retention.ms=5 compression.type compression.lz4.level=3 "
+     "segment.ms=7",
+     ""},
+    {"min.insync.replicas=2 remote.storage.enable=true ~flush.ms=1 confluent.x=1 "
+     "leader.replication.throttled.replicas=0:1 mirror.source=a/b",
+     "", "min.insync.replicas remote.storage.enable flush.ms confluent.x mirror.source",
+     "min.insync.replicas, remote.storage.enable, confluent.x"},
+    /* Kafka 2.8 */
+    {"cleanup.policy=delete segment.bytes=14 retention.ms=-5 segment.index.bytes=0", "",
+     "segment.bytes=1048576 retention.ms=-1 segment.index.bytes=4", ""},
+    {"!message.timestamp.difference.max.ms=" MAX_LONG, "",
+     "message.timestamp.after.max.ms=" MAX_LONG " message.timestamp.before.max.ms=" MAX_LONG
+     " max.decompressed.message.bytes=2147483639",
+     ""},
+    {"message.timestamp.difference.max.ms=5", "",
+     "message.timestamp.after.max.ms=5 message.timestamp.before.max.ms=5", ""},
+    /* Kafka 3.9 */
+    {"!message.timestamp.after.max.ms=" MAX_LONG, "", "message.timestamp.after.max.ms=" MAX_LONG,
+     ""},
+    {"~message.timestamp.difference.max.ms=5 !message.timestamp.after.max.ms=" MAX_LONG
+     " message.timestamp.before.max.ms=9",
+     "", "message.timestamp.after.max.ms=5 message.timestamp.before.max.ms=9", ""},
+    /* Redpanda */
+    {"cleanup.policy=compact !delete.retention.ms=-1 segment.ms=-1 compression.type=none "
+     "min.cleanable.dirty.ratio=-1 !flush.ms=100",
+     "",
+     "delete.retention.ms=" NEVER " segment.ms=" MAX_LONG " compression.type=uncompressed "
+     "min.cleanable.dirty.ratio flush.ms",
+     "min.cleanable.dirty.ratio"},
+    {"cleanup.policy=none !compression.type=zstd segment.bytes=18446744073709551615 "
+     "max.message.bytes=4294967295",
+     "",
+     "cleanup.policy= compression.type=zstd segment.bytes=2147483647 "
+     "max.message.bytes=2147483647 delete.retention.ms=" NEVER,
+     ""},
+    {"cleanup.policy=Delete,COMPACT message.timestamp.type=logappendtime", "",
+     "cleanup.policy=compact,delete message.timestamp.type=LogAppendTime", ""},
+    /* What is unknown removes nothing. */
+    {"", "",
+     "retention.ms=-1 retention.bytes=-1 message.timestamp.after.max.ms=" MAX_LONG
+     " max.message.bytes",
+     ""},
+    {"", "retention.ms=5", "cleanup.policy=delete retention.ms=5", ""},
+    {"retention.ms=5", "", "retention.ms=-1", ""},
+    {"cleanup.policy=archive retention.ms=P7D compression.type=brotli", "",
+     "cleanup.policy= retention.ms=-1 compression.type",
+     "cleanup.policy, retention.ms, compression.type"},
+    {"min.compaction.lag.ms=9 max.compaction.lag.ms=5", "", "max.compaction.lag.ms=9", ""},
+    /* Overrides */
+    {BASE " min.insync.replicas=3", "retention.ms=-1 min.insync.replicas=2 delete.retention.ms=-1",
+     "retention.ms=-1 min.insync.replicas=2 delete.retention.ms=" NEVER, ""},
+    {BASE, "remote.storage.enable=true local.retention.ms=50 local.retention.bytes=50",
+     "remote.storage.enable=true local.retention.ms=50 local.retention.bytes=50", ""},
+    {BASE, "local.retention.ms=101", "local.retention.ms=-2", ""},
+    {"cleanup.policy=compact", "remote.storage.enable=true", "remote.storage.enable",
+     "remote.storage.enable"},
+};
+
 static void a_new_topic_gets_the_sources_rules_in_the_destinations_terms(UNUSED void **state)
 {
-    static const struct {
-        const char *source;
-        const char *overrides;
-        const char *expected; /* A name without a value is not set. */
-        const char *left_out;
-    } cases[] = {
-        {"!cleanup.policy=delete ~retention.ms=5 !compression.type=producer "
-         "~compression.lz4.level=3 !segment.ms=7",
-         "",
-         "cleanup.policy=delete retention.ms=5 compression.type compression.lz4.level=3 "
-         "segment.ms=7",
-         ""},
-        {"min.insync.replicas=2 remote.storage.enable=true ~flush.ms=1 confluent.x=1 "
-         "leader.replication.throttled.replicas=0:1 mirror.source=a/b",
-         "", "min.insync.replicas remote.storage.enable flush.ms confluent.x mirror.source",
-         "min.insync.replicas, remote.storage.enable, confluent.x"},
-        /* Kafka 2.8 */
-        {"cleanup.policy=delete segment.bytes=14 retention.ms=-5 segment.index.bytes=0", "",
-         "segment.bytes=1048576 retention.ms=-1 segment.index.bytes=4", ""},
-        {"!message.timestamp.difference.max.ms=" MAX_LONG, "",
-         "message.timestamp.after.max.ms=" MAX_LONG " message.timestamp.before.max.ms=" MAX_LONG
-         " max.decompressed.message.bytes=2147483639",
-         ""},
-        {"message.timestamp.difference.max.ms=5", "",
-         "message.timestamp.after.max.ms=5 message.timestamp.before.max.ms=5", ""},
-        /* Kafka 3.9 */
-        {"!message.timestamp.after.max.ms=" MAX_LONG, "",
-         "message.timestamp.after.max.ms=" MAX_LONG, ""},
-        {"~message.timestamp.difference.max.ms=5 !message.timestamp.after.max.ms=" MAX_LONG
-         " message.timestamp.before.max.ms=9",
-         "", "message.timestamp.after.max.ms=5 message.timestamp.before.max.ms=9", ""},
-        /* Redpanda */
-        {"cleanup.policy=compact !delete.retention.ms=-1 segment.ms=-1 compression.type=none "
-         "min.cleanable.dirty.ratio=-1 !flush.ms=100",
-         "",
-         "delete.retention.ms=" NEVER " segment.ms=" MAX_LONG " compression.type=uncompressed "
-         "min.cleanable.dirty.ratio flush.ms",
-         "min.cleanable.dirty.ratio"},
-        {"cleanup.policy=none !compression.type=zstd segment.bytes=18446744073709551615 "
-         "max.message.bytes=4294967295",
-         "",
-         "cleanup.policy= compression.type=zstd segment.bytes=2147483647 "
-         "max.message.bytes=2147483647 delete.retention.ms=" NEVER,
-         ""},
-        {"cleanup.policy=Delete,COMPACT message.timestamp.type=logappendtime", "",
-         "cleanup.policy=compact,delete message.timestamp.type=LogAppendTime", ""},
-        /* What is unknown removes nothing. */
-        {"", "",
-         "retention.ms=-1 retention.bytes=-1 message.timestamp.after.max.ms=" MAX_LONG
-         " max.message.bytes",
-         ""},
-        {"", "retention.ms=5", "cleanup.policy=delete retention.ms=5", ""},
-        {"retention.ms=5", "", "retention.ms=-1", ""},
-        {"cleanup.policy=archive retention.ms=P7D compression.type=brotli", "",
-         "cleanup.policy= retention.ms=-1 compression.type",
-         "cleanup.policy, retention.ms, compression.type"},
-        {"min.compaction.lag.ms=9 max.compaction.lag.ms=5", "", "max.compaction.lag.ms=9", ""},
-        /* Overrides */
-        {BASE " min.insync.replicas=3",
-         "retention.ms=-1 min.insync.replicas=2 delete.retention.ms=-1",
-         "retention.ms=-1 min.insync.replicas=2 delete.retention.ms=" NEVER, ""},
-        {BASE, "remote.storage.enable=true local.retention.ms=50 local.retention.bytes=50",
-         "remote.storage.enable=true local.retention.ms=50 local.retention.bytes=50", ""},
-        {BASE, "local.retention.ms=101", "local.retention.ms=-2", ""},
-        {"cleanup.policy=compact", "remote.storage.enable=true", "remote.storage.enable",
-         "remote.storage.enable"},
-    };
-    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+    FOR_EACH(c, new_topics, ARRAY_LENGTH(new_topics)) {
         LOCAL_ARENA(arena);
         struct mirror_topic_facts facts = {.source = parse("", c->source, &arena),
                                            .overrides = parse("", c->overrides, &arena)};
@@ -265,6 +265,21 @@ static void the_comparison_lists_what_behaves_differently(UNUSED void **state)
             assert_int_equal(result.differences.items->is_chosen, facts.overrides->count > 0);
         }
     }
+}
+
+static void settings_that_the_source_does_not_describe_are_listed_as_unknown(UNUSED void **state)
+{
+    LOCAL_ARENA(arena);
+    struct mirror_topic_facts facts = {.source = parse("", "cleanup.policy=Delete", &arena),
+                                       .overrides = parse("", "", &arena)};
+    struct mirror_settings copy = mirror_settings_plan(&facts, &arena).changes;
+    facts.copy = parse(format(&copy, &arena),
+                       "!max.message.bytes=5 !message.timestamp.type=CreateTime", &arena);
+    struct mirror_settings_comparison result = mirror_settings_compare(&facts, &arena);
+    assert_string_equal(result.text,
+                        "retention.ms=-1 (source: unknown), max.message.bytes=5 (source: unknown), "
+                        "message.timestamp.type=CreateTime (source: unknown)");
+    assert_false(result.keeps_less || result.keeps_less_by_choice);
 }
 
 static void a_promotion_recovers_the_overrides_from_their_mask(UNUSED void **state)
@@ -460,6 +475,7 @@ TEST_MAIN()
         cmocka_unit_test(a_new_topic_gets_the_sources_rules_in_the_destinations_terms),
         cmocka_unit_test(a_change_removes_only_what_both_settings_would),
         cmocka_unit_test(the_comparison_lists_what_behaves_differently),
+        cmocka_unit_test(settings_that_the_source_does_not_describe_are_listed_as_unknown),
         cmocka_unit_test(a_promotion_recovers_the_overrides_from_their_mask),
         cmocka_unit_test(the_copy_never_keeps_less_than_its_source),
         cmocka_unit_test(exclusions_are_shell_patterns)};
