@@ -188,7 +188,7 @@ static const struct api_row rows[] = {
     {WIRE_STREAMS_GROUP_DESCRIBE, API_BROKER, API_SERIAL, api_group_call_with_topics,
      {EACH(DESCRIBE, GROUP, "group_ids", "groups"), IN_HANDLER, RESPONSE(access_group_operations)}},
     {WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, API_BROKER, API_SERIAL, api_group_call_with_topics,
-     {EACH(DESCRIBE, GROUP, "groups", "groups"), IN_HANDLER}},
+     {EACH(DESCRIBE, GROUP, "groups", "groups", .or_broker = true), IN_HANDLER}},
     {WIRE_ALTER_SHARE_GROUP_OFFSETS, API_BROKER, API_SERIAL, api_group_deletion_call,
      {WHOLE(READ, GROUP, "group_id", .audit = true), EACH(READ, TOPIC, "topics", "responses")}},
     {WIRE_DELETE_SHARE_GROUP_OFFSETS, API_BROKER, API_SERIAL, api_group_deletion_call,

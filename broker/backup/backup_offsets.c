@@ -12,6 +12,7 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/rpc/batch.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
 #include "common/wire/messages/list_groups.h"
 #include "common/wire/statistics.h"
 #include "common/wire/messages/list_offsets.h"
@@ -19,6 +20,8 @@
 
 enum {
     FETCH_WINDOW = 32,
+    SHARE_FETCH_WINDOW = 256,
+    SHARE_FETCH_TIMEOUT_MS = 20000, /* The coordinator waits 15 s for a share coordinator. */
     ABSENT_ROUNDS_MAX = 2,
     GROUPS_MAX_BYTES = BACKUP_OBJECT_MAX_BYTES / 4 * 3,
     COORDINATOR_FAILOVER_MS = 60000, /* A longer failure counts as an omission. */
@@ -82,6 +85,19 @@ static bool note_failure(struct rpc_entry *entry, const struct client_result *re
     return result->response == NULL || code != KAFKA_NONE;
 }
 
+/* Returns NULL unless the groups' offsets in the topic are saved. */
+static const struct image_topic *find_saved_topic(const struct backup_offsets *offsets,
+                                                  struct wire_str name)
+{
+    const struct image *image = offsets->tier->config.image;
+    const struct image_topic *topic = image_topic_by_text(image, name.data, (size_t)name.size);
+    return topic != NULL && backup_describes_topic(topic) &&
+                   tier_stores_topic(offsets->tier,
+                                     image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))
+               ? topic
+               : NULL;
+}
+
 static void on_offsets_fetched(struct rpc_entry *entry, const struct client_result *result)
 {
     struct backup_offsets *offsets = entry->ctx;
@@ -93,11 +109,8 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
         !note_failure(entry, result, response != NULL ? response->error_code : KAFKA_NONE)) {
         struct offset_list fetched = {0};
         FOR_EACH_ITEM(named, response->topics) {
-            const struct image_topic *topic =
-                image_topic_by_text(image, named->name.data, (size_t)named->name.size);
-            if (topic == NULL || !backup_describes_topic(topic) ||
-                !tier_stores_topic(offsets->tier,
-                                   image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name))) {
+            const struct image_topic *topic = find_saved_topic(offsets, named->name);
+            if (topic == NULL) {
                 continue;
             }
             FOR_EACH_ITEM(partition, named->partitions) {
@@ -114,6 +127,67 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
         merge_offsets(offsets, image, group, fetched, group->offsets, group->offset_count);
     }
     continue_round(offsets);
+}
+
+/* Adds the start offsets of a share group to `out`, and returns the first error. */
+static enum kafka_error
+collect_start_offsets(const struct backup_offsets *offsets,
+                      const struct describe_share_group_offsets_response *response,
+                      struct wire_str group_id, struct offset_list *out)
+{
+    const struct describe_share_group_offsets_response_group *group = ARRAY_FIND(
+        in, response->groups.items, response->groups.count, wire_str_equal(in->group_id, group_id));
+    if (group == NULL || group->error_code != KAFKA_NONE) {
+        return group != NULL ? group->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
+    }
+    FOR_EACH_ITEM(named, group->topics) {
+        const struct image_topic *topic = find_saved_topic(offsets, named->topic_name);
+        FOR_EACH(in, named->partitions.items, topic != NULL ? named->partitions.count : 0) {
+            RETURN_IF_ERROR(in->error_code);
+            if (in->start_offset >= 0) {
+                *MEM_PUSH(out->items, out->count, out->capacity) = (struct backup_cluster_offset){
+                    topic->id, in->partition_index, in->start_offset, wire_str("")};
+            }
+        }
+    }
+    return KAFKA_NONE;
+}
+
+static void on_start_offsets_fetched(struct rpc_entry *entry, const struct client_result *result)
+{
+    struct backup_offsets *offsets = entry->ctx;
+    struct saved_group *group =
+        HASH_GET(offsets->groups.by_id, entry->key.data, (size_t)entry->key.size);
+    struct offset_list fetched = {0};
+    enum kafka_error error = KAFKA_NONE;
+    if (result->response != NULL) {
+        error = collect_start_offsets(offsets, result->response, entry->key, &fetched);
+    }
+    if (group != NULL && !note_failure(entry, result, error)) {
+        group->is_current = true;
+        merge_offsets(offsets, offsets->tier->config.image, group, fetched, group->offsets,
+                      group->offset_count);
+    } else {
+        mem_free(fetched.items);
+    }
+    continue_round(offsets);
+}
+
+static bool always_share(UNUSED const struct rpc_entry *a, UNUSED const struct rpc_entry *b)
+{
+    return true;
+}
+
+static const void *build_share_request(struct rpc_entry *const *entries, int32_t count,
+                                       struct arena *arena)
+{
+    struct describe_share_group_offsets_request *request = arena_alloc(arena, sizeof *request);
+    ITEMS_NEW(arena, request->groups, count);
+    for (int32_t i = 0; i < count; i++) {
+        request->groups.items[i].group_id = entries[i]->key;
+        request->groups.items[i].topics.count = -1;
+    }
+    return request;
 }
 
 static const void *build_group_request(struct rpc_entry *const *entries, int32_t count,
@@ -137,17 +211,32 @@ static void fetch_next_groups(struct backup_offsets *offsets)
                                                sizeof(struct rpc_entry),
                                                .build_request = build_group_request,
                                                .done = on_offsets_fetched};
+    /* Version 1 asks the leaders for the lag, on the connection that this request would block. */
+    static const struct rpc_entry_type share_type = {.api_key = WIRE_DESCRIBE_SHARE_GROUP_OFFSETS,
+                                                     .channel = RPC_CHANNEL_METRICS,
+                                                     .entry_bytes = sizeof(struct rpc_entry),
+                                                     .may_share = always_share,
+                                                     .build_request = build_share_request,
+                                                     .done = on_start_offsets_fetched,
+                                                     .timeout_ms = SHARE_FETCH_TIMEOUT_MS};
     struct tier *tier = offsets->tier;
-    for (int i = 0; i < FETCH_WINDOW && offsets->groups.cursor != NULL; i++) {
+    bool is_share_step = offsets->step == OFFSETS_SHARE_GROUPS;
+    int room = is_share_step ? SHARE_FETCH_WINDOW : FETCH_WINDOW;
+    while (room > 0 && offsets->groups.cursor != NULL) {
         struct saved_group *group = offsets->groups.cursor;
+        offsets->groups.cursor = group->hh.next;
+        if (group->is_share_group != is_share_step) {
+            continue;
+        }
         struct rpc_entry *entry =
-            rpc_enqueue(tier->config.batcher, &type, &tier->backup->group_requests);
+            rpc_enqueue(tier->config.batcher, is_share_step ? &share_type : &type,
+                        &tier->backup->group_requests);
         entry->coordinator = &internal_topics[COORDINATOR_GROUP];
         entry->key = (struct wire_str){arena_dup(&entry->arena, group->id, group->hh.keylen),
                                        (int32_t)group->hh.keylen};
         entry->ctx = offsets;
         group->is_current = false;
-        offsets->groups.cursor = group->hh.next;
+        room--;
     }
 }
 
@@ -157,8 +246,12 @@ static void on_groups_listed(struct rpc_entry *entry, const struct client_result
     const struct list_groups_response *response = result->response;
     if (!note_failure(entry, result, response != NULL ? response->error_code : KAFKA_NONE)) {
         FOR_EACH_ITEM(group, response->groups) {
-            if (!wire_str_is(group->protocol_type, "share")) {
-                (void)saved_groups_get(&offsets->groups, group->group_id, group->owner_id);
+            bool is_share_group = wire_str_is(group->protocol_type, "share");
+            struct saved_group *saved =
+                saved_groups_get(&offsets->groups, group->group_id, group->owner_id);
+            if (saved != NULL && saved->is_share_group != is_share_group) {
+                saved->is_share_group = is_share_group;
+                saved->offset_count = 0; /* They were those of a deleted group with this id. */
             }
         }
     }
@@ -288,6 +381,9 @@ static void continue_round(struct backup_offsets *offsets)
         } else if (offsets->groups.cursor != NULL) {
             fetch_next_groups(offsets);
         } else if (offsets->step == OFFSETS_GROUPS) {
+            offsets->step = OFFSETS_SHARE_GROUPS;
+            offsets->groups.cursor = offsets->groups.by_id;
+        } else if (offsets->step == OFFSETS_SHARE_GROUPS) {
             fetch_log_offsets(offsets, OFFSETS_LOG_ENDS);
         } else {
             offsets->step = OFFSETS_IDLE;
@@ -354,6 +450,12 @@ void backup_offsets_adopt(struct backup_offsets *offsets, const struct image *im
                           const struct backup_cluster *old)
 {
     FOR_EACH_ITEM(stored, old->groups) {
+        struct backup_group_offsets adopted = backup_offsets_of(stored);
+        const struct saved_group *known =
+            HASH_GET(offsets->groups.by_id, stored->group_id.data, (size_t)stored->group_id.size);
+        if (known != NULL && known->is_share_group != adopted.is_share_group) {
+            continue;
+        }
         struct saved_group *group =
             saved_groups_get(&offsets->groups, stored->group_id, stored->owner_id);
         struct offset_list current = {0};
@@ -362,8 +464,8 @@ void backup_offsets_adopt(struct backup_offsets *offsets, const struct image *im
                 *MEM_PUSH(current.items, current.count, current.capacity) = *offset;
             }
             group->absent_rounds = 0;
-            merge_offsets(offsets, image, group, current, stored->offsets.items,
-                          stored->offsets.count);
+            group->is_share_group = adopted.is_share_group;
+            merge_offsets(offsets, image, group, current, adopted.items, adopted.count);
         }
     }
 }
@@ -380,7 +482,8 @@ void backup_offsets_describe(struct backup_offsets *offsets, struct backup_clust
         }
         out->groups.items[out->groups.count++] = (struct backup_cluster_group){
             .group_id = {group->id, (int32_t)group->hh.keylen},
-            .offsets = {.items = group->offsets, .count = group->offset_count},
+            .offsets = {group->offsets, group->is_share_group ? 0 : group->offset_count},
+            .start_offsets = {group->offsets, group->is_share_group ? group->offset_count : 0},
             .owner_id = group->owner->id,
             .is_outdated = !group->is_current};
     }

@@ -1,6 +1,6 @@
-/* Collects the committed offsets for the cluster's description, and the log offsets that tell a
- * restore whether it may use them. A round runs on the event loop. Between rounds, one job may use
- * the struct. */
+/* Collects the committed offsets and the share groups' start offsets for the cluster's description,
+ * and the log offsets that tell a restore whether it may use them. A round runs on the event loop.
+ * Between rounds, one job may use the struct. */
 #pragma once
 
 #include "broker/backup/saved_groups.h"
@@ -10,7 +10,13 @@ struct image_topic;
 struct tier;
 
 /* The steps of a round, in order. Each begins when all requests of the previous one have ended. */
-enum offsets_step { OFFSETS_IDLE, OFFSETS_LOG_STARTS, OFFSETS_GROUPS, OFFSETS_LOG_ENDS };
+enum offsets_step {
+    OFFSETS_IDLE,
+    OFFSETS_LOG_STARTS,
+    OFFSETS_GROUPS,
+    OFFSETS_SHARE_GROUPS, /* A share coordinator that is down must not delay the other groups. */
+    OFFSETS_LOG_ENDS
+};
 
 /* Set the first two members, and zero the rest. */
 struct backup_offsets {

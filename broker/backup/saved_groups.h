@@ -24,6 +24,7 @@ struct saved_group {
     size_t bytes;                          /* Including this struct. */
     int32_t offset_count;
     int32_t absent_rounds; /* The consecutive responses that have lacked a saved offset. */
+    bool is_share_group;   /* The offsets are its start offsets. */
     bool is_current;       /* The offsets are from this round. */
     char id[];
 };

@@ -13,17 +13,21 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/alter_policies.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/delete_groups.h"
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_restores.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
 #include "common/wire/messages/elect_leaders.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/purge_backup.h"
 #include "common/wire/messages/restore_topic.h"
+#include "common/wire/messages/share_group_heartbeat.h"
 #include "common/wire/messages/take_over_topic.h"
 #include "common/wire/messages/update_restore.h"
 #include "common/wire/restore.h"
@@ -934,6 +938,108 @@ static void a_group_resumes_at_the_last_offset_from_before_the_cut(void **state)
     assert_int_equal(stable_offset(&f), 7);
 }
 
+static void set_start_offset(const char *group, int64_t offset)
+{
+    struct alter_share_group_offsets_request_partition partition = {0, offset};
+    struct alter_share_group_offsets_request_topic topic = {wire_str("t"), {&partition, 1}};
+    const struct alter_share_group_offsets_response *response =
+        call_leader(&f, "__consumer_offsets", WIRE_ALTER_SHARE_GROUP_OFFSETS, 0,
+                    &(struct alter_share_group_offsets_request){wire_str(group), {&topic, 1}});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    assert_int_equal(response->responses.items->partitions.items->error_code, KAFKA_NONE);
+}
+
+/* Returns the start offset of a share group's only partition, or -2 if it has none. */
+static int64_t start_offset_of(const char *group_id)
+{
+    struct describe_share_group_offsets_request_group group = {wire_str(group_id), {NULL, -1}};
+    const struct describe_share_group_offsets_response *response =
+        call_leader(&f, "__consumer_offsets", WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, 1,
+                    &(struct describe_share_group_offsets_request){{&group, 1}});
+    assert_int_equal(response->groups.items->error_code, KAFKA_NONE);
+    return response->groups.items->topics.count > 0
+               ? response->groups.items->topics.items->partitions.items->start_offset
+               : -2;
+}
+
+/* Returns the member's next epoch. */
+static int32_t send_share_heartbeat(int32_t epoch)
+{
+    struct share_group_heartbeat_request *body = request_new(WIRE_SHARE_GROUP_HEARTBEAT, &f.arena);
+    body->group_id = wire_str("workers");
+    body->member_id = wire_str("worker");
+    body->member_epoch = epoch;
+    *ITEMS_NEW(&f.arena, body->subscribed_topic_names, 1) = wire_str("t");
+    const struct share_group_heartbeat_response *response =
+        call_leader(&f, "__consumer_offsets", WIRE_SHARE_GROUP_HEARTBEAT, 1, body);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    return response->member_epoch;
+}
+
+static void a_share_group_resumes_at_the_last_start_offset_from_before_the_cut(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END);
+    set_start_offset("workers", 7);
+    commit_and_save("g", 3);
+    brokers_produce(f.cluster, "t", 1); /* This output never reaches the store. */
+    set_start_offset("workers", 8);
+    set_start_offset("late", 8);
+    replace_cluster(THREE_BROKERS);
+    const topic_status *status = restore();
+    assert_int_equal(status->offset_count, 3);
+    assert_int_equal(status->partitions.items->omission.size, 0);
+    assert_int_equal(start_offset_of("workers"), 7);
+    assert_int_equal(start_offset_of("late"), 0);
+    assert_int_equal(stable_offset(&f), 3);
+}
+
+static void a_waiting_share_member_does_not_start_at_the_end(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END);
+    set_start_offset("workers", 7);
+    commit_and_save("g", 3);
+    brokers_produce(f.cluster, "t", 1);
+    replace_cluster(ONE_BROKER);
+    int32_t epoch = send_share_heartbeat(0);
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    fail_gets("/cluster/");
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(status_after(3000, id)->state, RESTORE_OFFSETS);
+        epoch = send_share_heartbeat(epoch);
+    }
+    assert_int_equal(start_offset_of("workers"), -2);
+    tiered_set_outage(f.cluster, false);
+    assert_int_equal(await_done(id)->kept_offset_count, 0);
+    (void)send_share_heartbeat(epoch);
+    assert_int_equal(start_offset_of("workers"), 7);
+}
+
+static void a_group_id_is_restored_as_its_latest_kind(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END);
+    commit_and_save("g", 3);
+    brokers_produce(f.cluster, "t", 1); /* The checkpoint with the consumer group is the last. */
+    struct wire_str id = wire_str("g");
+    call(1, WIRE_DELETE_GROUPS, 2, &(struct delete_groups_request){{&id, 1}});
+    set_start_offset("g", 8);
+    replace_cluster(ONE_BROKER);
+    assert_int_equal(restore()->offset_count, 1);
+    assert_int_equal(start_offset_of("g"), 0);
+}
+
+static void a_share_group_does_not_replace_a_consumer_group(void **state UNUSED)
+{
+    brokers_produce(f.cluster, "t", END + 1);
+    set_start_offset("g", 7);
+    replace_cluster(ONE_BROKER);
+    brokers_create_topic(f.cluster, "t");
+    commit("g", 0);
+    request.name = wire_str("copy");
+    const topic_status *status = restore();
+    assert_int_equal(status->offset_count, 0);
+    assert_int_equal(status->kept_offset_count, 1);
+}
+
 static void a_group_that_began_after_the_cut_starts_at_the_first_record(void **state)
 {
     (void)state;
@@ -1758,6 +1864,10 @@ TEST_MAIN()
         RESTORE_TEST(lost_leader_epochs_do_not_rewind_a_group),
         RESTORE_TEST(lost_leader_epochs_are_reported_as_such),
         RESTORE_TEST(a_group_resumes_at_the_last_offset_from_before_the_cut),
+        RESTORE_TEST(a_share_group_resumes_at_the_last_start_offset_from_before_the_cut),
+        RESTORE_TEST(a_waiting_share_member_does_not_start_at_the_end),
+        RESTORE_TEST(a_group_id_is_restored_as_its_latest_kind),
+        RESTORE_TEST(a_share_group_does_not_replace_a_consumer_group),
         RESTORE_TEST(a_group_that_began_after_the_cut_starts_at_the_first_record),
         RESTORE_TEST(only_changes_add_checkpoints_and_at_a_limited_rate),
         RESTORE_TEST(deleted_records_return_if_a_group_resumes_before_them),

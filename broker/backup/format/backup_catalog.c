@@ -246,6 +246,17 @@ static enum err fill_copy(struct catalog_page *page, int32_t index, struct wire_
     return ERR_NONE;
 }
 
+/* Lists the start offsets of a share group as its offsets. */
+static enum err fill_group(struct catalog_page *page, int32_t index, struct wire_value entry)
+{
+    struct backup_cluster_group *group = &page->cluster.groups.items[index];
+    if (backup_offsets_of(group).is_share_group) {
+        group->offsets.items = group->start_offsets.items;
+        group->offsets.count = group->start_offsets.count;
+    }
+    return fill_copy(page, index, entry);
+}
+
 static void preview_settings(struct catalog_page *page,
                              const struct describe_backup_response_topic *topic)
 {
@@ -444,7 +455,7 @@ static const struct catalog_section {
     [BACKUP_CLUSTERS] = {"clusters", open_clusters, fill_cluster},
     [BACKUP_TOPICS] = {"topics", open_topics, fill_topic},
     [BACKUP_PARTITIONS] = {"partitions", open_partitions, fill_partition},
-    [BACKUP_GROUPS] = {"groups", open_array, fill_copy},
+    [BACKUP_GROUPS] = {"groups", open_array, fill_group},
     [BACKUP_ACLS] = {"acls", open_array, fill_copy},
     [BACKUP_QUOTAS] = {"quotas", open_array, fill_copy},
     [BACKUP_ROWS] = {"rows", open_array, fill_copy},

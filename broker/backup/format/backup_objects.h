@@ -28,6 +28,20 @@ struct backup_location {
     int32_t partition;
 };
 
+/* A group of a description has committed offsets, or the start offsets of a share group. */
+struct backup_group_offsets {
+    const struct backup_cluster_offset *items;
+    int32_t count;
+    bool is_share_group;
+};
+
+static inline struct backup_group_offsets backup_offsets_of(const struct backup_cluster_group *g)
+{
+    return g->start_offsets.count > 0
+               ? (struct backup_group_offsets){g->start_offsets.items, g->start_offsets.count, true}
+               : (struct backup_group_offsets){g->offsets.items, g->offsets.count, false};
+}
+
 enum backup_level { BACKUP_OF_PREFIX, BACKUP_OF_CLUSTER, BACKUP_OF_TOPIC, BACKUP_OF_DESCRIPTION };
 
 /* Returns the folder with the description's versions, or one above it, with a final slash. */

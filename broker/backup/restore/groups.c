@@ -25,7 +25,7 @@ static size_t count_offsets(const struct backup_cluster *cluster, const restored
 {
     size_t count = 0;
     FOR_EACH_ITEM(group, cluster->groups) {
-        FOR_EACH_ITEM(offset, group->offsets) {
+        FOR_EACH_ITEM(offset, backup_offsets_of(group)) {
             count += uuid_equal(&offset->topic_id, &topic->source_topic_id);
         }
     }
@@ -37,18 +37,42 @@ static void collect_offsets(struct restored_groups *out, const restored_topic *t
                             const struct backup_cluster *from, bool is_checkpoint)
 {
     FOR_EACH_ITEM(group, from->groups) {
-        FOR_EACH_ITEM(in, group->offsets) {
+        struct backup_group_offsets offsets = backup_offsets_of(group);
+        FOR_EACH_ITEM(in, offsets) {
             if (uuid_equal(&in->topic_id, &topic->source_topic_id) && in->partition >= 0 &&
                 in->partition < topic->partition_count) {
                 out->items[out->count++] = (struct resumed_offset){
                     .group_id = group->group_id,
                     .partition = in->partition,
+                    .is_share_group = offsets.is_share_group,
                     .is_outdated = is_checkpoint && group->is_outdated,
                     .offset = is_checkpoint ? in->offset : -1,
                     .metadata = is_checkpoint ? in->metadata : wire_str("")};
             }
         }
     }
+}
+
+/* The checkpoint has g as a consumer group. If g has been deleted since and is now a share group,
+ * its restored offsets would keep the share group's members out. */
+static void drop_replaced_groups(struct restored_groups *out)
+{
+    int32_t count = 0;
+    for (int32_t first = 0, end = 0; first < out->count; first = end) {
+        const struct resumed_offset *newest = &out->items[first];
+        for (end = first;
+             end < out->count && wire_str_equal(out->items[end].group_id, newest->group_id);
+             end++) {
+            newest = out->items[end].offset < 0 ? &out->items[end] : newest;
+        }
+        bool is_share_group = newest->is_share_group;
+        for (int32_t i = first; i < end; i++) {
+            if (out->items[i].is_share_group == is_share_group) {
+                out->items[count++] = out->items[i];
+            }
+        }
+    }
+    out->count = count;
 }
 
 static void plan_groups(struct restored_groups *out, const restored_topic *topic,
@@ -59,6 +83,7 @@ static void plan_groups(struct restored_groups *out, const restored_topic *topic
     collect_offsets(out, topic, checkpoint, true);
     collect_offsets(out, topic, newest, false);
     ARRAY_SORT(out->items, out->count, compare_resumed);
+    drop_replaced_groups(out);
     out->from_offsets = arena_array(arena, (size_t)topic->partition_count, sizeof(int64_t));
     for (int32_t i = 0; i < topic->partition_count; i++) {
         out->from_offsets[i] = -1;

@@ -1,5 +1,5 @@
-/* Sends a restored topic's committed offsets to the group coordinators. They keep any offset that a
- * group already has, so an attempt can be repeated. */
+/* Sends a restored topic's committed offsets and start offsets to the group coordinators. They keep
+ * any offset that a group has reached by itself, so an attempt can be repeated. */
 #include "broker/backup/restore/restore_internal.h"
 #include "broker/rpc/batch.h"
 #include "common/base/quantity.h"
@@ -31,8 +31,24 @@ static void on_offsets_stored(struct rpc_entry *entry, const struct client_resul
 {
     struct partition_restore *r = entry->ctx;
     const struct restore_offsets_response *response = result->response;
+    const struct restore_offsets_request *request =
+        &CONTAINER_OF(entry, struct offsets_entry, entry)->request;
+    enum kafka_error error = response != NULL ? response->error_code : KAFKA_NONE;
     const char *failure = NULL;
-    if (response != NULL && response->error_code == KAFKA_NONE) {
+    if (request->is_share_group && error == KAFKA_GROUP_ID_NOT_FOUND) { /* It is of another kind. */
+        r->topic.kept_offset_count += request->offsets.count;
+        r->topic.offset_count -= request->offsets.count;
+    } else if (request->is_share_group &&
+               (result->error == ERR_UNSUPPORTED || error == KAFKA_UNSUPPORTED_VERSION)) {
+        r->topic.offset_count -= request->offsets.count;
+        r->attempt.share_omission = arena_printf(
+            &r->attempt.arena,
+            "share groups such as %.200s have no start offsets, because %s; restore the topic "
+            "again afterwards, or set them with `barnabas group reset --create-share`",
+            entry->key.data,
+            response != NULL ? "the feature share.version must be raised first"
+                             : "their coordinator must be upgraded first");
+    } else if (response != NULL && error == KAFKA_NONE) {
         r->topic.kept_offset_count += response->kept_count;
         r->topic.offset_count -= response->kept_count;
     } else {
@@ -47,6 +63,14 @@ static void on_offsets_stored(struct rpc_entry *entry, const struct client_resul
 /* Sends the next offsets, which are of one group. */
 static void send_group(struct partition_restore *r)
 {
+    static const struct rpc_entry_type share_type = {.api_key = WIRE_RESTORE_OFFSETS,
+                                                     .min_version = 1,
+                                                     .max_version = 1,
+                                                     .channel = RPC_CHANNEL_TIER_WRITES,
+                                                     .entry_bytes = sizeof(struct offsets_entry),
+                                                     .build_request = build_offsets,
+                                                     .should_retry = should_resend_offsets,
+                                                     .done = on_offsets_stored};
     static const struct rpc_entry_type type = {.api_key = WIRE_RESTORE_OFFSETS,
                                                .channel = RPC_CHANNEL_TIER_WRITES,
                                                .entry_bytes = sizeof(struct offsets_entry),
@@ -57,13 +81,15 @@ static void send_group(struct partition_restore *r)
     const struct resumed_offset *next = &a->groups.items[a->next_index];
     int32_t count = BISECT(i, MIN(a->groups.count - a->next_index, OFFSETS_PER_REQUEST),
                            wire_str_equal(next[i].group_id, next->group_id));
-    struct offsets_entry *e = rpc_enqueue(r->tier->config.batcher, &type, &r->offset_entries);
+    struct offsets_entry *e = rpc_enqueue(
+        r->tier->config.batcher, next->is_share_group ? &share_type : &type, &r->offset_entries);
     struct arena *arena = &e->entry.arena;
     e->entry.coordinator = &internal_topics[COORDINATOR_GROUP];
     e->entry.key = e->request.group_id = wire_str(wire_str_dup(arena, next->group_id));
     e->entry.retry_ms = OFFSET_RETRY_MS;
     e->entry.ctx = r;
     e->request.topic_id = r->target.topic_id;
+    e->request.is_share_group = next->is_share_group;
     ITEMS_NEW(arena, e->request.offsets, count);
     FOR_EACH_MUTABLE(out, e->request.offsets.items, e->request.offsets.count) {
         const struct resumed_offset *in = &a->groups.items[a->next_index++];
@@ -94,6 +120,7 @@ static void report_omissions(struct partition_restore *r)
     struct restore_attempt *a = &r->attempt;
     add_omission(r, wire_str(a->text.text));
     add_omission(r, a->groups.omission);
+    add_omission(r, wire_str(a->share_omission));
     if (a->groups.limiting_partition >= 0) {
         add_omission(
             r,

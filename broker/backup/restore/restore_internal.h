@@ -22,6 +22,7 @@ struct restored_groups {
     struct resumed_offset {
         struct wire_str group_id;
         int32_t partition;
+        bool is_share_group;
         bool is_outdated; /* As in the cluster's description. */
         int64_t offset;   /* It can lie outside the restored records. */
         struct wire_str metadata;
@@ -50,6 +51,7 @@ struct restore_attempt {
     struct slice batches;   /* The intact ones of the last downloaded block. */
     bool found_damage;      /* In that block. `text` explains it, and on_gap accepts it. */
     struct restored_groups groups;
+    const char *share_omission;     /* Why a share group has not got its offsets, or NULL. */
     restored_partition *partitions; /* All of the topic, for the committed offsets. */
     enum err error;                 /* Of the last job. */
     struct err_text text;

@@ -8,6 +8,7 @@
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/wire/messages/restore_offsets.h"
 
 const struct group_type *const all_group_types[] = {&classic_group_type, &consumer_protocol.type,
                                                     &share_protocol.type, &streams_protocol.type,
@@ -191,6 +192,15 @@ void groups_set_image(struct groups *groups, const struct image *image,
     }
 }
 
+static void restore_offsets(struct groups *groups, struct coordinator_call *call)
+{
+    if (((const struct restore_offsets_request *)call->request)->is_share_group) {
+        share_group_restore_offsets(groups, call);
+    } else {
+        group_restore_offsets(groups, call);
+    }
+}
+
 void groups_submit(struct groups *groups, struct coordinator_call *call)
 {
     static const struct {
@@ -213,7 +223,7 @@ void groups_submit(struct groups *groups, struct coordinator_call *call)
         {WIRE_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, streams_group_update_description},
         {WIRE_OFFSET_COMMIT, group_offset_commit},
         {WIRE_TXN_OFFSET_COMMIT, group_txn_offset_commit},
-        {WIRE_RESTORE_OFFSETS, group_restore_offsets},
+        {WIRE_RESTORE_OFFSETS, restore_offsets},
         {WIRE_OFFSET_FETCH, group_offset_fetch},
         {WIRE_OFFSET_DELETE, group_offset_delete},
         {WIRE_LIST_GROUPS, group_list},

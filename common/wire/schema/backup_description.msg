@@ -129,6 +129,8 @@ data backup_cluster versions 0 flexible 0- key 20002
       metadata string 0-
     owner_id int64 0- tag 10010 0-  # See broker/backup/saved_groups.h.
     is_outdated bool 0- tag 10011 0-  # The offsets are older than the ranges' start offsets.
+    # A share group has these instead of `offsets`, so that release 0.13.0 does not restore it as a consumer group.
+    start_offsets []offset 0- tag 10012 0-
   acls []acl 0-
     resource_type int8 0-
     resource_name string 0-

@@ -83,7 +83,7 @@ static void add_offsets(struct restore_plan *plan, const struct backup_cluster *
                         const struct backup_cluster *checkpoint)
 {
     FOR_EACH_ITEM(group, from->groups) {
-        FOR_EACH_ITEM(saved, group->offsets) {
+        FOR_EACH_ITEM(saved, backup_offsets_of(group)) {
             if (!uuid_equal(&saved->topic_id, &plan->source_id) ||
                 ARRAY_ANY(old, plan->offsets, plan->offset_count,
                           old->partition == saved->partition &&
@@ -96,6 +96,7 @@ static void add_offsets(struct restore_plan *plan, const struct backup_cluster *
                 backup_find_range(checkpoint, saved->topic_id, saved->partition);
             snprintf(out->group_id, sizeof out->group_id, "%.*s", group->group_id.size,
                      group->group_id.data);
+            out->is_share_group = backup_offsets_of(group).is_share_group;
             out->partition = saved->partition;
             out->offset = range != NULL ? range->start_offset : 0;
             if (from == checkpoint && (group->is_outdated || saved->offset > out->offset)) {

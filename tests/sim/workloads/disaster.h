@@ -26,6 +26,7 @@ struct restored_partition {
 
 struct restored_offset {
     char group_id[32];
+    bool is_share_group;
     int32_t partition;
     int64_t offset; /* In the source. */
 };

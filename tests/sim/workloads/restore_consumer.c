@@ -12,6 +12,7 @@
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"
 
+#include "common/wire/messages/describe_share_group_offsets.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "common/wire/record_iterator.h"
@@ -229,19 +230,41 @@ static void fetch(struct restore_consumer *self)
     call_send(call, cluster_broker(broker_id), TIERING_REQUEST_TIMEOUT_MS, 0);
 }
 
+static bool read_committed_offset(const struct offset_fetch_response *response, int64_t *offset)
+{
+    if (response->error_code != KAFKA_NONE) {
+        return false;
+    }
+    *offset = response->topics.items->partitions.items->committed_offset;
+    return response->topics.items->partitions.items->error_code == KAFKA_NONE;
+}
+
+static bool read_start_offset(const struct describe_share_group_offsets_response *response,
+                              int64_t *offset)
+{
+    const struct describe_share_group_offsets_response_group *group = response->groups.items;
+    if (group->error_code != KAFKA_NONE) {
+        return false;
+    }
+    *offset = group->topics.items->partitions.items->start_offset;
+    /* Any broker answers, even one that has yet to learn of the topic. */
+    return group->topics.items->partitions.items->error_code == KAFKA_NONE &&
+           !uuid_is_zero(&group->topics.items->topic_id);
+}
+
 static void on_offset_fetched(struct call *call, const struct client_result *result)
 {
     struct restore_consumer *self = call->ctx;
     struct simulation *run = self->actor.simulation;
     const struct restored_offset *source = &self->plan->offsets[self->checked_offsets];
-    const struct offset_fetch_response *response = result->response;
+    int64_t offset = -1;
     self->in_flight = false;
-    if (result->error != ERR_NONE || response->error_code != KAFKA_NONE || self->plan->is_deleted ||
-        response->topics.items->partitions.items->error_code != KAFKA_NONE) {
+    if (result->error != ERR_NONE || self->plan->is_deleted ||
+        !(source->is_share_group ? read_start_offset(result->response, &offset)
+                                 : read_committed_offset(result->response, &offset))) {
         sim_client_forget_coordinator(self->actor.client, source->group_id);
         return;
     }
-    int64_t offset = response->topics.items->partitions.items->committed_offset;
     const struct restored_partition *log = &self->plan->partitions[source->partition];
     int64_t expected = MIN(MAX(source->offset, log->start_offset), log->end_offset);
     if (offset != expected &&
@@ -258,11 +281,23 @@ static void on_offset_fetched(struct call *call, const struct client_result *res
 static void fetch_offset(struct restore_consumer *self)
 {
     const struct restored_offset *source = &self->plan->offsets[self->checked_offsets];
-    struct call *call = call_new(self->actor.client, WIRE_OFFSET_FETCH, 7, on_offset_fetched, self);
-    struct offset_fetch_request *body = call->body;
-    body->group_id = wire_str(source->group_id);
-    ITEMS_NEW(&call->arena, body->topics, 1)->name = wire_str(self->plan->topic->name);
-    *ITEMS_NEW(&call->arena, body->topics.items->partition_indexes, 1) = source->partition;
+    struct call *call = NULL;
+    if (source->is_share_group) {
+        call = call_new(self->actor.client, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, 0, on_offset_fetched,
+                        self);
+        struct describe_share_group_offsets_request *body = call->body;
+        struct describe_share_group_offsets_request_group *group =
+            ITEMS_NEW(&call->arena, body->groups, 1);
+        group->group_id = wire_str(source->group_id);
+        ITEMS_NEW(&call->arena, group->topics, 1)->topic_name = wire_str(self->plan->topic->name);
+        *ITEMS_NEW(&call->arena, group->topics.items->partitions, 1) = source->partition;
+    } else {
+        call = call_new(self->actor.client, WIRE_OFFSET_FETCH, 7, on_offset_fetched, self);
+        struct offset_fetch_request *body = call->body;
+        body->group_id = wire_str(source->group_id);
+        ITEMS_NEW(&call->arena, body->topics, 1)->name = wire_str(self->plan->topic->name);
+        *ITEMS_NEW(&call->arena, body->topics.items->partition_indexes, 1) = source->partition;
+    }
     self->in_flight = true;
     call_send(call, cluster_coordinator(source->group_id), TIERING_REQUEST_TIMEOUT_MS, 0);
 }

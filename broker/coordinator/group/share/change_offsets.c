@@ -1,25 +1,31 @@
 /* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932). Both need an empty group, and
- * respond once the share coordinator has committed the change (state_change.c). */
+ * respond once the share coordinator has committed the change (state_change.c).
+ *
+ * A restore copies start offsets from a backup. The group may have members then, so a copy replaces
+ * only what no member can have moved. */
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/metadata/restores.h"
 #include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/delete_share_group_offsets.h"
+#include "common/wire/messages/restore_offsets.h"
 
 #define UNKNOWN_PARTITION_MESSAGE                                                                  \
     "This server does not host this topic-partition. The topic or partition does not exist"
 #define FAILURE_MESSAGE "the share coordinator did not confirm the change; retry"
 
-/* The state of either request. */
+/* The state of any of these requests. */
 struct offsets_change {
     struct group_wait wait;
     struct groups *service;
     struct wire_str group_id;
     bool creates_group;
+    bool allows_members;
     /* Fills the response's entries, and adds the valid ones to the change. `group` may be NULL. */
     void (*plan)(struct offsets_change *c, const struct modern_group *group,
                  struct share_change_request *change);
     void (*add_results)(struct coordinator_call *call, const struct share_change *change);
-    /* These point to the fields of the response. */
+    /* These point to the fields of the response, or to unused memory if it has none. */
     enum kafka_error *error;
     struct wire_str *message;
     int32_t *topic_count;
@@ -41,7 +47,7 @@ static enum kafka_error check_group(struct offsets_change *c, struct group_shard
         *c->message = group_not_found_message(c->wait.call, shard, c->group_id, "share");
         return KAFKA_GROUP_ID_NOT_FOUND;
     }
-    if (group != NULL && group->members != NULL) {
+    if (group != NULL && group->members != NULL && !c->allows_members) {
         *c->message = wire_str("The group is not empty. Stop its members first");
         return KAFKA_NON_EMPTY_GROUP;
     }
@@ -185,6 +191,70 @@ void share_group_alter_offsets(struct groups *service, struct coordinator_call *
                                         .error = &response->error_code,
                                         .message = &response->error_message,
                                         .topic_count = &response->responses.count});
+}
+
+/* Returns true if a member may have moved the partition's start offset. The first member raises the
+ * group epoch, and no member gets a partition before it is initialized. */
+static bool has_own_start_offset(const struct modern_group *group, struct partition_id id)
+{
+    const struct partition_entry *entry =
+        group != NULL ? partition_set_find(&share_group_of(group)->partitions, id) : NULL;
+    return entry != NULL && entry->epoch == SHARE_INITIALIZED && group->epoch > EPOCH_INITIAL;
+}
+
+static void plan_restore(struct offsets_change *c, const struct modern_group *group,
+                         struct share_change_request *change)
+{
+    struct coordinator_call *call = c->wait.call;
+    const struct restore_offsets_request *request = call->request;
+    struct restore_offsets_response *response = call->response;
+    const struct image_topic *topic = image_topic_by_id(c->service->image, &request->topic_id);
+    if (topic == NULL || !restores_is_pending(c->service->image, &topic->id)) {
+        response->error_code = KAFKA_UNKNOWN_TOPIC_ID;
+        return;
+    }
+    FOR_EACH_ITEM(in, request->offsets) {
+        struct partition_id id = {topic->id, in->partition};
+        if (has_own_start_offset(group, id)) {
+            response->kept_count++;
+        } else if (in->partition >= 0 && in->partition < topic->partition_count) {
+            partition_set_add(&change->partitions, id, 0);
+        }
+    }
+    partition_set_sort(&change->partitions);
+    int64_t *offsets = arena_array(call->arena, change->partitions.count + 1, sizeof *offsets);
+    FOR_EACH_ITEM(in, request->offsets) {
+        const struct partition_entry *entry = partition_set_find(
+            &change->partitions, (struct partition_id){topic->id, in->partition});
+        if (entry != NULL) {
+            offsets[entry - change->partitions.items] = in->offset;
+        }
+    }
+    change->api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE;
+    change->start_offsets = offsets;
+}
+
+static void add_restore_result(struct coordinator_call *call, const struct share_change *change)
+{
+    const struct restore_offsets_request *request = call->request;
+    ((struct restore_offsets_response *)call->response)->error_code =
+        share_change_error(change, (struct partition_id){request->topic_id, -1});
+}
+
+void share_group_restore_offsets(struct groups *service, struct coordinator_call *call)
+{
+    const struct restore_offsets_request *request = call->request;
+    struct restore_offsets_response *response = call->response;
+    start(call,
+          (struct offsets_change){.service = service,
+                                  .group_id = request->group_id,
+                                  .creates_group = true,
+                                  .allows_members = true,
+                                  .plan = plan_restore,
+                                  .add_results = add_restore_result,
+                                  .error = &response->error_code,
+                                  .message = arena_alloc(call->arena, sizeof(struct wire_str)),
+                                  .topic_count = arena_alloc(call->arena, sizeof(int32_t))});
 }
 
 static void plan_deletion(struct offsets_change *c, const struct modern_group *group,

@@ -2,7 +2,8 @@
  *
  * Happy path: for each group, and a limited number of its partitions at a time, the handler reads
  * the state's summary from the share coordinator, and then the high watermark from each leader. The
- * lag is the number of offsets from the start offset on whose delivery is not complete.
+ * lag is the number of offsets from the start offset on whose delivery is not complete. Version 0
+ * has no lag, and so needs no leader.
  *
  * Failure modes: a partition whose summary or high watermark is not available in time has an error.
  * Apache Kafka reports an unavailable summary as "no offset" instead. */
@@ -13,6 +14,7 @@
 #include "common/wire/messages/list_offsets.h"
 
 enum { PARTITIONS_PER_ROUND = 1024, REQUEST_TIMEOUT_MS = 15000, LEADER_RETRY_MS = 2000 };
+enum { FIRST_VERSION_WITH_LAG = 1 };
 
 typedef struct describe_share_group_offsets_response_group group_entry;
 typedef struct describe_share_group_offsets_response_topic topic_entry;
@@ -154,7 +156,8 @@ static void on_summaries(struct persister_call *call)
             set_error(lookup->out, state->error,
                       "the share coordinator did not report the partition's state");
         }
-        if (lookup->out->start_offset >= 0 && state->delivery_complete_count >= 0 &&
+        if (d->call->api_version >= FIRST_VERSION_WITH_LAG && lookup->out->start_offset >= 0 &&
+            state->delivery_complete_count >= 0 &&
             !__builtin_add_overflow(state->start_offset, state->delivery_complete_count,
                                     &lookup->completed_until)) {
             request_watermark(d, lookup);

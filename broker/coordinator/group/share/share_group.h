@@ -118,3 +118,4 @@ void share_group_describe(struct groups *service, struct coordinator_call *call)
 void share_group_describe_offsets(struct groups *service, struct coordinator_call *call);
 void share_group_alter_offsets(struct groups *service, struct coordinator_call *call);
 void share_group_delete_offsets(struct groups *service, struct coordinator_call *call);
+void share_group_restore_offsets(struct groups *service, struct coordinator_call *call);

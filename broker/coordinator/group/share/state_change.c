@@ -13,6 +13,7 @@
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/share/persister.h"
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/restores.h"
 
 /* Further topics wait for the next heartbeat. */
 enum { PARTITIONS_PER_INITIALIZATION = 10000 };
@@ -332,9 +333,16 @@ enum kafka_error share_group_initialize_partitions(struct modern_group *group,
     }
     struct share_change_request request = {.api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE};
     struct partition_set *missing = &request.partitions;
+    bool awaits_restore = false;
     for (const struct multiset *name = group->topics;
          name != NULL && missing->count < PARTITIONS_PER_INITIALIZATION; name = name->hh.next) {
         const struct image_topic *topic = groups_find_topic(group->service, wire_str(name->key));
+        /* The backup has the start offset 100 and 150 records. A member that initialized the
+         * partition before the restore does would start at `latest`, and skip 50 of them. */
+        if (topic != NULL && restores_is_pending(group->service->image, &topic->id)) {
+            awaits_restore = true;
+            continue;
+        }
         for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
             struct partition_id id = {topic->id, i};
             const struct partition_entry *entry = partition_set_find(&share->partitions, id);
@@ -344,8 +352,10 @@ enum kafka_error share_group_initialize_partitions(struct modern_group *group,
         }
     }
     if (missing->count == 0) {
-        share->initialized_version = version;
-        share->initialized_epoch = group->epoch;
+        if (!awaits_restore) {
+            share->initialized_version = version;
+            share->initialized_epoch = group->epoch;
+        }
         return KAFKA_NONE;
     }
     partition_set_sort(missing);
