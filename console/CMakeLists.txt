@@ -23,7 +23,7 @@ module(console_config FOLDERS cluster/config USES console_model aws oauth_client
 module(console_responses FOLDERS cluster/responses USES console_model wire LINKS PkgConfig::JANSSON)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
-module(console_mirror FOLDERS mirror USES console_cluster LINKS PkgConfig::LIBUV)
+module(console_mirror FOLDERS mirror mirror/groups USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire
   LINKS PkgConfig::PROTOBUF_C)
 module(console_records FOLDERS records USES console_cluster console_protobuf regex

@@ -3,6 +3,7 @@
 #include "broker/api/handlers.h"
 #include "common/base/config.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/delete_topics.h"
@@ -115,6 +116,12 @@ bool access_alters_mirror(const struct request *request UNUSED, const void *elem
 bool access_commits_as_mirror(const struct request *request, const void *element UNUSED)
 {
     return ((const struct offset_commit_request *)request->body)->mirror != NULL;
+}
+
+bool access_resets_as_mirror(const struct request *request UNUSED, const void *element)
+{
+    const struct alter_share_group_offsets_request_topic *topic = element;
+    return topic->mirrored_partitions.count > 0;
 }
 
 /* A client that may describe a topic learns that it does not exist, even without Delete. */

@@ -92,6 +92,7 @@ enum kafka_error access_alter_config(struct request *request, void *element);
 bool access_creates_mirror(const struct request *request, const void *element);
 bool access_alters_mirror(const struct request *request, const void *element);
 bool access_commits_as_mirror(const struct request *request, const void *element);
+bool access_resets_as_mirror(const struct request *request, const void *element);
 enum kafka_error access_delete_topic_name(struct request *request, void *element);
 enum kafka_error access_delete_topic(struct request *request, void *element);
 void access_hide_topic_configs(struct request *request, void *message);

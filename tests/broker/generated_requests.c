@@ -351,11 +351,12 @@ static int32_t sample_count(const struct generator *g, const struct wire_field *
         feature_table(&features);
         return (int32_t)features;
     }
-    if (strcmp(field->name, "mirror") == 0 && has_alternative(g, "mirror")) {
+    if (is_in(field->name, "mirror mirrored_partitions") && has_alternative(g, field->name)) {
         return 1;
     }
     if (!is_in(field->name, "forgotten_topics_data offline_log_dirs cordoned_log_dirs deletions "
-                            "configuration_keys producer_id_filters cursor mirror") ||
+                            "configuration_keys producer_id_filters cursor mirror "
+                            "mirrored_partitions") ||
         encloses(field, g->recipe->field)) {
         return 1;
     }
@@ -516,6 +517,8 @@ const struct alternative *request_alternative(const struct request_fields *field
         {"records", 1}, /* A transactional batch. */
         {"mirror", 1},
         {"is_from_mirror", 1},
+        {"mirrored_partitions", 1},
+        {"is_share_group", 1},
     };
     for (size_t i = 0; i < COUNT(all); i++) {
         for (int k = 0; k < fields->count; k++) {

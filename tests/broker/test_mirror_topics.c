@@ -6,13 +6,16 @@
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/broker_registration.h"
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/create_partitions.h"
+#include "common/wire/messages/describe_share_group_offsets.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/join_group.h"
 #include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/share_group_heartbeat.h"
 #include "tests/broker/mirror_fixture.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
@@ -560,6 +563,76 @@ static void an_old_sample_is_refused(UNUSED void **state)
     assert_int_equal(stable_offset(f), 120);
 }
 
+/* A denied topic has no partitions in the response. */
+static enum kafka_error mirror_start_offset(const char *topic, int64_t offset)
+{
+    struct alter_share_group_offsets_request_partition partition = {0, offset};
+    struct alter_share_group_offsets_request_topic in = {.topic_name = wire_str(topic),
+                                                         .mirrored_partitions = {&partition, 1}};
+    const struct alter_share_group_offsets_response *response =
+        call(OFFSETS, WIRE_ALTER_SHARE_GROUP_OFFSETS, 0,
+             &(struct alter_share_group_offsets_request){wire_str("workers"), {&in, 1}});
+    OK(response->error_code);
+    const struct alter_share_group_offsets_response_topic *out = response->responses.items;
+    return out->partitions.count > 0 ? out->partitions.items->error_code
+                                     : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+}
+
+static int64_t start_offset_in(const char *name)
+{
+    int32_t partition = 0;
+    struct describe_share_group_offsets_request_topic topic = {wire_str(name), {&partition, 1}};
+    struct describe_share_group_offsets_request_group group = {wire_str("workers"), {&topic, 1}};
+    const struct describe_share_group_offsets_response *response =
+        call(OFFSETS, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, 0,
+             &(struct describe_share_group_offsets_request){{&group, 1}});
+    return response->groups.items->topics.items->partitions.items->start_offset;
+}
+
+static void send_share_heartbeat(int32_t epoch)
+{
+    struct share_group_heartbeat_request *body = request_new(WIRE_SHARE_GROUP_HEARTBEAT, &f->arena);
+    body->group_id = wire_str("workers");
+    body->member_id = wire_str("worker");
+    body->member_epoch = epoch;
+    *ITEMS_NEW(&f->arena, body->subscribed_topic_names, 1) = wire_str("t");
+    const struct share_group_heartbeat_response *response =
+        call(OFFSETS, WIRE_SHARE_GROUP_HEARTBEAT, 1, body);
+    OK(response->error_code);
+}
+
+static void a_start_offset_follows_its_source_until_the_promotion(UNUSED void **state)
+{
+    start(ONE_BROKER, NULL);
+    OK(mirror_start_offset("t", -1));
+    assert_int_equal(start_offset_in("t"), -1);
+    static const int64_t steps[][2] = {{100, 100}, {40, 40}, {-1, 40}, {0, 0}};
+    for (size_t i = 0; i < ARRAY_LENGTH(steps); i++) {
+        OK(mirror_start_offset("t", steps[i][0]));
+        assert_int_equal(start_offset_in("t"), steps[i][1]);
+    }
+    assert_int_equal(mirror_start_offset("absent", 1), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    OK(alter("t", NULL));
+    assert_int_equal(mirror_start_offset("t", 7), MIRROR_ERROR_WRONG_KIND);
+    assert_int_equal(start_offset_in("t"), 0);
+}
+
+static void a_share_group_with_members_takes_only_start_offsets_that_it_lacks(UNUSED void **state)
+{
+    start(THREE_BROKERS, NULL);
+    OK(create(mirror_topic_request(f, "u", NULL)));
+    brokers_run(f->cluster, 1000);
+    OK(mirror_start_offset("t", 5));
+    send_share_heartbeat(0);
+    assert_int_equal(mirror_start_offset("t", 9), MIRROR_ERROR_OWN_OFFSET);
+    OK(mirror_start_offset("u", 3));
+    send_share_heartbeat(-1);
+    fail_over(OFFSETS);
+    assert_int_equal(mirror_start_offset("t", 9), MIRROR_ERROR_OWN_OFFSET);
+    assert_int_equal(start_offset_in("t"), 5);
+    assert_int_equal(start_offset_in("u"), 3);
+}
+
 static void allow(int8_t resource_type, const char *name, int8_t operation)
 {
     struct create_acls_request_creation acl = {
@@ -581,6 +654,7 @@ static void every_request_of_a_mirror_needs_alter(UNUSED void **state)
         NULL);
     allow(ACL_CLUSTER, "kafka-cluster", ACL_CREATE);
     allow(ACL_GROUP, "g", ACL_READ);
+    allow(ACL_GROUP, "workers", ACL_READ);
     allow(ACL_TOPIC, "*", ACL_READ);
     allow(ACL_TOPIC, "*", ACL_WRITE);
     allow(ACL_TOPIC, "*", ACL_ALTER_CONFIGS);
@@ -594,6 +668,7 @@ static void every_request_of_a_mirror_needs_alter(UNUSED void **state)
         assert_int_equal(produce_error(call("t", WIRE_PRODUCE, 13, mirror_request(f, &batch, 0))),
                          *expected);
         assert_int_equal(commit(1, 0), *expected);
+        assert_int_equal(mirror_start_offset("t", 1), *expected);
         assert_int_equal(grow(2, true), *expected);
         assert_int_equal(alter("t", MIRROR_TEST_SOURCE), *expected);
         assert_int_equal(alter("t", NULL), *expected);
@@ -697,6 +772,8 @@ TEST_MAIN()
         MIRROR_TEST(an_open_transaction_protects_its_offset),
         MIRROR_TEST(a_running_group_takes_offsets_that_it_lacks),
         MIRROR_TEST(an_old_sample_is_refused),
+        MIRROR_TEST(a_start_offset_follows_its_source_until_the_promotion),
+        MIRROR_TEST(a_share_group_with_members_takes_only_start_offsets_that_it_lacks),
         MIRROR_TEST(every_request_of_a_mirror_needs_alter),
         MIRROR_TEST(a_share_group_passes_markers_and_placeholders),
         MIRROR_TEST(compaction_removes_markers_in_time),

@@ -941,7 +941,8 @@ static void a_group_resumes_at_the_last_offset_from_before_the_cut(void **state)
 static void set_start_offset(const char *group, int64_t offset)
 {
     struct alter_share_group_offsets_request_partition partition = {0, offset};
-    struct alter_share_group_offsets_request_topic topic = {wire_str("t"), {&partition, 1}};
+    struct alter_share_group_offsets_request_topic topic = {.topic_name = wire_str("t"),
+                                                            .partitions = {&partition, 1}};
     const struct alter_share_group_offsets_response *response =
         call_leader(&f, "__consumer_offsets", WIRE_ALTER_SHARE_GROUP_OFFSETS, 0,
                     &(struct alter_share_group_offsets_request){wire_str(group), {&topic, 1}});

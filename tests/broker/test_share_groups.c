@@ -122,7 +122,8 @@ static struct describe_share_group_offsets_response_partition offset_of(struct g
 static int32_t send_reset(struct raw_conn *conn, int32_t partition, int64_t offset)
 {
     struct alter_share_group_offsets_request_partition entry = {partition, offset};
-    struct alter_share_group_offsets_request_topic topic = {wire_str("orders"), {&entry, 1}};
+    struct alter_share_group_offsets_request_topic topic = {.topic_name = wire_str("orders"),
+                                                            .partitions = {&entry, 1}};
     return raw_conn_send(conn, WIRE_ALTER_SHARE_GROUP_OFFSETS, 0,
                          &(struct alter_share_group_offsets_request){wire_str("g"), {&topic, 1}});
 }

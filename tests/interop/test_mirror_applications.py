@@ -1,21 +1,23 @@
 """Applications with state move from Apache Kafka to Barnabas by `barnabas mirror promote`, and their output stays exact.
 
 Each application emits the running sums of the numbers in the topic `input`, by last digit. That topic has aborted transactions too.
-The application stops while input arrives, so a part of its work is left for the destination.
+The application stops while input arrives, so a part of its work is left for the destination. After `mirror failover`, it may repeat work instead.
 """
 import collections
 import shutil
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from tests.interop.mirror_fixture import (DELETE, DESTINATION_RIGHTS, SOURCE_RIGHTS, TOPIC, Mirror, Process, Producer, group_offsets, log_starts,
-                                          new_node, stable_ends, start_secured)
+                                          new_node, stable_ends, start_secured, stored_records)
 from tests.interop.mixed_cluster import call, stop_and_check
 from tests.interop.test_exactly_once import PARTITIONS, SETTINGS, check_running_sums, flink_command
 from tests.support.cluster import read, wait_for
 from tests.support.java import java_client
+from tests.support.programs import BARNABAS
 from tests.support.software import KAFKA, THIS_BUILD
 
 pytestmark = pytest.mark.interop
@@ -42,8 +44,8 @@ class Input:
         self.count += 30
 
 
-def output_of(node):
-    lines = node.kcat('-C', '-e', '-q', '-t', 'sums', '-f', '%k,%s\n', '-X', 'isolation.level=read_committed').decode().split()
+def output_of(node, topic='sums'):
+    lines = node.kcat('-C', '-e', '-q', '-t', topic, '-f', '%k,%s\n', '-X', 'isolation.level=read_committed').decode().split()
     return [(None, key, int(value)) for key, value in (line.split(',') for line in lines)]
 
 
@@ -104,6 +106,62 @@ def test_streams_application_moves(mirror, protocol):
         shutil.rmtree(state / 'sums' / task)
     assert (state / 'sums/1_2').is_dir()
     check_output(mirror, numbers, start('after', mirror.destination), stop)
+
+
+def added_numbers(sums, earlier=()):
+    """Returns the numbers by which the running `sums` have risen. They continue from the last of `earlier`."""
+    last, added = {key: value for _, key, value in earlier}, set()
+    for _, key, value in sums:
+        added.add(value - last.get(key, 0))
+        last[key] = value
+    return added
+
+
+def test_streams_application_skips_no_input_after_a_failover_under_load(mirror):
+    def start(name, node):
+        return Process(name, node.root, java_client('ExactlyOnceStreams', node.address, 'sums', 'classic', 'state.dir=%s/state' % node.root,
+                                                    'replication.factor=1', 'repartition.purge.interval.ms=500', log_level='warn'))
+
+    def write_until_the_source_fails():
+        while True:
+            numbers.write()
+
+    source, destination, numbers = mirror.source, mirror.destination, Input()
+    numbers.connect(source)
+    application = start('before', source)
+    with ThreadPoolExecutor(1) as pool:
+        try:
+            load = pool.submit(write_until_the_source_fails)
+            application.wait('output', lambda: bool(output_of(source)))
+            changelog, repartition = sorted({topic for topic, _ in stable_ends(source) if topic.startswith('sums-')})
+            # The purges follow the offsets, so those keep arriving although a transaction is nearly always open.
+            for _ in range(3):
+                start_offset = min(log_starts(destination, repartition).values(), default=0)
+                application.wait('newer offsets', lambda: min(log_starts(destination, repartition).values(), default=0) > start_offset)
+            assert not load.done(), load.exception()
+        finally:
+            source.kill9()
+    application.close()
+    failover = Process('failover', destination.root, [BARNABAS, '-b', destination.address, 'mirror', 'failover', '*', '--confirm', 'cluster'])
+    assert failover.process.wait(180) == 0, failover.log()
+
+    offsets = group_offsets(destination, 'sums')
+    assert all(offsets['input', partition] > 0 for partition in range(PARTITIONS))
+    copied_output, copied_state = output_of(destination), output_of(destination, changelog)
+    numbers.connect(destination)
+    numbers.write()
+    inputs = {int(record.value) for partition in range(PARTITIONS) for record in stored_records(destination, 'input', partition)}
+    assert len(inputs) > 100
+
+    def skipped():
+        copied_counts, new_output = collections.Counter(key for _, key, _ in copied_output), []
+        for record in output_of(destination):
+            copied_counts[record[1]] -= 1
+            new_output += [record] if copied_counts[record[1]] < 0 else []
+        # The copy of the changelog can end before or after that of the output, and the sums continue from the changelog.
+        in_output = added_numbers(copied_output) | added_numbers(new_output, copied_state)
+        return sorted(inputs - (in_output & added_numbers(output_of(destination, changelog))))
+    start('after', destination).wait('every input in the output and in the state', skipped, [])
 
 
 @pytest.mark.long

@@ -80,7 +80,7 @@ static void add_resource(struct provision *p, int grant, const char *type, const
     }
     int at = FIND_INDEX(i, OPTIONS_MAX_WORDS, step->words[i] == NULL);
     ASSERT(at >= 0 && at < OPTIONS_MAX_WORDS - 1); /* The command's own words are more. */
-    step->words[at] = arena_printf(&p->arena, "%s:%s", type, name);
+    step->words[at] = name != NULL ? arena_printf(&p->arena, "%s:%s", type, name) : type;
     step->title = arena_printf(&p->arena, "%s %s", step->title, step->words[at]);
 }
 
@@ -156,6 +156,8 @@ static enum err parse_arguments(struct provision *p)
     }
     if (has_argument(o, "mirror-from=")) {
         add_resource(p, GRANT_SOURCE_GROUPS, "group", "*");
+        /* The ACLs tell the mirror which topics a group's offsets must wait for. */
+        add_resource(p, GRANT_SOURCE_GROUPS, "cluster", NULL);
     }
     if (has_argument(o, "mirror-to=")) {
         add_resource(p, GRANT_MIRROR_GROUPS, "group", "*");

@@ -1,14 +1,16 @@
 /* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932). Both need an empty group, and
  * respond once the share coordinator has committed the change (state_change.c).
  *
- * A restore copies start offsets from a backup. The group may have members then, so a copy replaces
- * only what no member can have moved. */
+ * A restore copies start offsets from a backup, and a mirror from its source
+ * (common/wire/mirror.h). The group may have members then, so a copy replaces only what no member
+ * can have moved. */
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/metadata/restores.h"
 #include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/delete_share_group_offsets.h"
 #include "common/wire/messages/restore_offsets.h"
+#include "common/wire/mirror.h"
 
 #define UNKNOWN_PARTITION_MESSAGE                                                                  \
     "This server does not host this topic-partition. The topic or partition does not exist"
@@ -105,25 +107,29 @@ static void start(struct coordinator_call *call, struct offsets_change c)
     run(call);
 }
 
-/* If the request repeats a partition, its last offset applies. */
-static const int64_t *collect_offsets(struct coordinator_call *call,
-                                      const struct partition_set *partitions)
+struct start_offsets {
+    struct start_offset {
+        struct partition_id id;
+        int64_t offset;
+    } *items;
+    int32_t count;
+};
+
+/* If a partition is repeated, its last offset applies. */
+static void plan_start_offsets(struct share_change_request *change, const struct start_offsets *all,
+                               struct arena *arena)
 {
-    const struct alter_share_group_offsets_request *request = call->request;
-    const struct alter_share_group_offsets_response *response = call->response;
-    int64_t *offsets = arena_array(call->arena, partitions->count, sizeof *offsets);
-    for (int32_t t = 0; t < request->topics.count; t++) {
-        const struct alter_share_group_offsets_request_topic *in = &request->topics.items[t];
-        for (int32_t p = 0; p < in->partitions.count; p++) {
-            struct partition_id id = {response->responses.items[t].topic_id,
-                                      in->partitions.items[p].partition_index};
-            const struct partition_entry *entry = partition_set_find(partitions, id);
-            if (entry != NULL) {
-                offsets[entry - partitions->items] = in->partitions.items[p].start_offset;
-            }
-        }
+    FOR_EACH_ITEM(in, *all) {
+        partition_set_add(&change->partitions, in->id, 0);
     }
-    return offsets;
+    partition_set_sort(&change->partitions);
+    int64_t *offsets = arena_array(arena, change->partitions.count + 1, sizeof *offsets);
+    FOR_EACH_ITEM(in, *all) {
+        offsets[partition_set_find(&change->partitions, in->id) - change->partitions.items] =
+            in->offset;
+    }
+    change->api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE;
+    change->start_offsets = offsets;
 }
 
 static void plan_reset(struct offsets_change *c, const struct modern_group *group UNUSED,
@@ -135,6 +141,7 @@ static void plan_reset(struct offsets_change *c, const struct modern_group *grou
     const char *subject =
         arena_printf(call->arena, "%s requested for share group %.*s a reset of",
                      coordinator_requester(call), c->group_id.size, c->group_id.data);
+    struct start_offsets offsets = {0};
     ALLOC_ITEMS(call->arena, response->responses, request->topics.count);
     for (int32_t t = 0; t < request->topics.count; t++) {
         const struct alter_share_group_offsets_request_topic *in = &request->topics.items[t];
@@ -150,7 +157,8 @@ static void plan_reset(struct offsets_change *c, const struct modern_group *grou
                 index, exists ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                 wire_str(exists ? NULL : UNKNOWN_PARTITION_MESSAGE)};
             if (exists) {
-                partition_set_add(&change->partitions, (struct partition_id){topic->id, index}, 0);
+                *PUSH_ITEM(call->arena, offsets) =
+                    (struct start_offset){{topic->id, index}, in->partitions.items[p].start_offset};
                 if (change->audit.line_count == 0) {
                     audit_about_group(&change->audit, wire_str_dup(call->arena, c->group_id));
                 }
@@ -159,9 +167,7 @@ static void plan_reset(struct offsets_change *c, const struct modern_group *grou
             }
         }
     }
-    partition_set_sort(&change->partitions);
-    change->api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE;
-    change->start_offsets = collect_offsets(call, &change->partitions);
+    plan_start_offsets(change, &offsets, call->arena);
 }
 
 static void add_reset_results(struct coordinator_call *call, const struct share_change *change)
@@ -179,27 +185,83 @@ static void add_reset_results(struct coordinator_call *call, const struct share_
     }
 }
 
-void share_group_alter_offsets(struct groups *service, struct coordinator_call *call)
+static bool is_initialized(const struct modern_group *group, struct partition_id id)
 {
-    const struct alter_share_group_offsets_request *request = call->request;
-    struct alter_share_group_offsets_response *response = call->response;
-    start(call, (struct offsets_change){.service = service,
-                                        .group_id = request->group_id,
-                                        .creates_group = true,
-                                        .plan = plan_reset,
-                                        .add_results = add_reset_results,
-                                        .error = &response->error_code,
-                                        .message = &response->error_message,
-                                        .topic_count = &response->responses.count});
+    const struct partition_entry *entry =
+        group != NULL ? partition_set_find(&share_group_of(group)->partitions, id) : NULL;
+    return entry != NULL && entry->epoch == SHARE_INITIALIZED;
 }
 
 /* Returns true if a member may have moved the partition's start offset. The first member raises the
  * group epoch, and no member gets a partition before it is initialized. */
 static bool has_own_start_offset(const struct modern_group *group, struct partition_id id)
 {
-    const struct partition_entry *entry =
-        group != NULL ? partition_set_find(&share_group_of(group)->partitions, id) : NULL;
-    return entry != NULL && entry->epoch == SHARE_INITIALIZED && group->epoch > EPOCH_INITIAL;
+    return is_initialized(group, id) && group->epoch > EPOCH_INITIAL;
+}
+
+static enum kafka_error check_mirrored_start(const struct offsets_change *c,
+                                             const struct modern_group *group,
+                                             const struct image_topic *topic, int32_t partition)
+{
+    if (topic == NULL || partition < 0 || partition >= topic->partition_count) {
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (image_config_value(c->service->image, IMAGE_RESOURCE_TOPIC, topic->name,
+                           MIRROR_SOURCE_SETTING) == NULL) {
+        return MIRROR_ERROR_WRONG_KIND;
+    }
+    return has_own_start_offset(group, (struct partition_id){topic->id, partition})
+               ? MIRROR_ERROR_OWN_OFFSET
+               : KAFKA_NONE;
+}
+
+/* Kafka also reports the start offset -1 while its share coordinator is down. If that replaced 100,
+ * the group would start at `latest` after a failover, and skip its unfinished records. */
+static void plan_mirrored_reset(struct offsets_change *c, const struct modern_group *group,
+                                struct share_change_request *change)
+{
+    struct coordinator_call *call = c->wait.call;
+    const struct alter_share_group_offsets_request *request = call->request;
+    struct alter_share_group_offsets_response *response = call->response;
+    struct start_offsets offsets = {0};
+    ALLOC_ITEMS(call->arena, response->responses, request->topics.count);
+    for (int32_t t = 0; t < request->topics.count; t++) {
+        const struct alter_share_group_offsets_request_topic *in = &request->topics.items[t];
+        struct alter_share_group_offsets_response_topic *out = &response->responses.items[t];
+        const struct image_topic *topic = groups_find_topic(c->service, in->topic_name);
+        out->topic_name = in->topic_name;
+        out->topic_id = topic != NULL ? topic->id : uuid_zero();
+        FOR_EACH_ITEM(partition, in->mirrored_partitions) {
+            struct partition_id id = {out->topic_id, partition->partition_index};
+            enum kafka_error error = check_mirrored_start(c, group, topic, id.partition);
+            *PUSH_ITEM(call->arena, out->partitions) =
+                (struct alter_share_group_offsets_response_partition){id.partition, error,
+                                                                      WIRE_STR_NULL};
+            if (error == KAFKA_NONE &&
+                (partition->start_offset >= 0 || !is_initialized(group, id))) {
+                *PUSH_ITEM(call->arena, offsets) =
+                    (struct start_offset){id, MAX(partition->start_offset, -1)};
+            }
+        }
+    }
+    plan_start_offsets(change, &offsets, call->arena);
+}
+
+void share_group_alter_offsets(struct groups *service, struct coordinator_call *call)
+{
+    const struct alter_share_group_offsets_request *request = call->request;
+    struct alter_share_group_offsets_response *response = call->response;
+    bool is_from_mirror = ARRAY_ANY(topic, request->topics.items, request->topics.count,
+                                    topic->mirrored_partitions.count > 0);
+    start(call, (struct offsets_change){.service = service,
+                                        .group_id = request->group_id,
+                                        .creates_group = true,
+                                        .allows_members = is_from_mirror,
+                                        .plan = is_from_mirror ? plan_mirrored_reset : plan_reset,
+                                        .add_results = add_reset_results,
+                                        .error = &response->error_code,
+                                        .message = &response->error_message,
+                                        .topic_count = &response->responses.count});
 }
 
 static void plan_restore(struct offsets_change *c, const struct modern_group *group,
@@ -213,25 +275,16 @@ static void plan_restore(struct offsets_change *c, const struct modern_group *gr
         response->error_code = KAFKA_UNKNOWN_TOPIC_ID;
         return;
     }
+    struct start_offsets offsets = {0};
     FOR_EACH_ITEM(in, request->offsets) {
         struct partition_id id = {topic->id, in->partition};
         if (has_own_start_offset(group, id)) {
             response->kept_count++;
         } else if (in->partition >= 0 && in->partition < topic->partition_count) {
-            partition_set_add(&change->partitions, id, 0);
+            *PUSH_ITEM(call->arena, offsets) = (struct start_offset){id, in->offset};
         }
     }
-    partition_set_sort(&change->partitions);
-    int64_t *offsets = arena_array(call->arena, change->partitions.count + 1, sizeof *offsets);
-    FOR_EACH_ITEM(in, request->offsets) {
-        const struct partition_entry *entry = partition_set_find(
-            &change->partitions, (struct partition_id){topic->id, in->partition});
-        if (entry != NULL) {
-            offsets[entry - change->partitions.items] = in->offset;
-        }
-    }
-    change->api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE;
-    change->start_offsets = offsets;
+    plan_start_offsets(change, &offsets, call->arena);
 }
 
 static void add_restore_result(struct coordinator_call *call, const struct share_change *change)

@@ -89,7 +89,8 @@ enum kafka_error share_change_start(struct modern_batch *batch,
 bool share_change_defers(const struct modern_group *group, struct group_wait *wait);
 /* Returns true if an administrator's change, which needs an empty group, is in progress. */
 bool share_change_excludes_members(const struct modern_group *group);
-/* Returns the outcome for a partition of the change, or with -1 the first error of a topic. */
+/* Returns the outcome for a partition, or with -1 the first error of a topic. One that is not in
+ * the change has no error. */
 enum kafka_error share_change_error(const struct share_change *change, struct partition_id id);
 /* Abandons the change in progress, if any, and fails the requests that wait for it. */
 void share_change_cancel(struct share_group *group, enum kafka_error error);

@@ -49,7 +49,8 @@ enum kafka_error share_change_error(const struct share_change *change, struct pa
 {
     const struct partition_set *set = &change->partitions;
     if (id.partition >= 0) {
-        return change->call.partitions[partition_set_find(set, id) - set->items].error;
+        const struct partition_entry *entry = partition_set_find(set, id);
+        return entry != NULL ? change->call.partitions[entry - set->items].error : KAFKA_NONE;
     }
     size_t first;
     size_t count = partition_entries_of_topic(set->items, set->count, &id.topic_id, &first);
