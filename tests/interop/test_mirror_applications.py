@@ -12,16 +12,19 @@ from pathlib import Path
 import pytest
 
 from tests.interop.mirror_fixture import (DELETE, DESTINATION_RIGHTS, SOURCE_RIGHTS, TOPIC, Mirror, Process, Producer, group_offsets, log_starts,
-                                          new_node, stable_ends, start_secured, stored_records)
+                                          new_node, set_configs, stable_ends, start_secured, stored_records)
 from tests.interop.mixed_cluster import call, stop_and_check
 from tests.interop.test_exactly_once import PARTITIONS, SETTINGS, check_running_sums, flink_command
 from tests.support.cluster import read, wait_for
+from tests.support.coordinator_calls import connect
 from tests.support.java import java_client
 from tests.support.programs import BARNABAS
+from tests.support.share_consumer import ShareConsumer
 from tests.support.software import KAFKA, THIS_BUILD
 
 pytestmark = pytest.mark.interop
 
+GROUP_CONFIG = 32
 SHORT_SESSIONS = [setting for setting in SETTINGS if setting.startswith('group.')]
 
 
@@ -162,6 +165,31 @@ def test_streams_application_skips_no_input_after_a_failover_under_load(mirror):
         in_output = added_numbers(copied_output) | added_numbers(new_output, copied_state)
         return sorted(inputs - (in_output & added_numbers(output_of(destination, changelog))))
     start('after', destination).wait('every input in the output and in the state', skipped, [])
+
+
+def test_share_group_moves(mirror):
+    """Apache Kafka stores a start offset only with the first acknowledgement, so partition 1 has none."""
+    def start_offsets(node):
+        group, = call(node, 'DescribeShareGroupOffsets', 0, Groups=[dict(GroupId='workers', Topics=None)])['Groups']
+        return {row['PartitionIndex']: row['StartOffset'] for topic in group['Topics'] for row in topic['Partitions']}
+
+    def produce(count):
+        Producer(mirror.source, collections.defaultdict(list)).send('input', 0, [(int(time.time() * 1000), None, b'job', [])] * count)
+
+    set_configs(mirror.source, 'workers', {'share.auto.offset.reset': 'earliest'}, resource_type=GROUP_CONFIG)
+    produce(5)
+    worker = ShareConsumer(connect(mirror.source), 'workers', 'input', 0)
+    mirror.wait('accepted records', lambda: worker.poll({-1}) or start_offsets(mirror.source).get(0), 5)
+    produce(10)
+    worker.client.close()
+    assert call(mirror.source, 'ShareGroupHeartbeat', 1, GroupId='workers', MemberId='member-0', MemberEpoch=-1)['ErrorCode'] == 0
+    expected = start_offsets(mirror.source)
+    assert expected[0] > 0 and expected[1] == -1
+    mirror.wait('the start offsets', lambda: start_offsets(mirror.destination), expected)
+    mirror.promote('input', 'sums')
+    unfinished = set(range(expected[0], stable_ends(mirror.source)['input', 0]))
+    worker = ShareConsumer(connect(mirror.destination), 'workers', 'input', 0)
+    assert worker.poll(unfinished) and worker.received == unfinished and len(unfinished) >= 10
 
 
 @pytest.mark.long
