@@ -168,28 +168,26 @@ def test_streams_application_skips_no_input_after_a_failover_under_load(mirror):
 
 
 def test_share_group_moves(mirror):
-    """Apache Kafka stores a start offset only with the first acknowledgement, so partition 1 has none."""
+    """Apache Kafka stores a start offset late: it has none for an unread partition, and 0 for one whose first records are all accepted."""
     def start_offsets(node):
         group, = call(node, 'DescribeShareGroupOffsets', 0, Groups=[dict(GroupId='workers', Topics=None)])['Groups']
         return {row['PartitionIndex']: row['StartOffset'] for topic in group['Topics'] for row in topic['Partitions']}
 
-    def produce(count):
-        Producer(mirror.source, collections.defaultdict(list)).send('input', 0, [(int(time.time() * 1000), None, b'job', [])] * count)
+    def produce(node, count):
+        Producer(node, collections.defaultdict(list)).send('input', 0, [(int(time.time() * 1000), None, b'job', [])] * count)
 
     set_configs(mirror.source, 'workers', {'share.auto.offset.reset': 'earliest'}, resource_type=GROUP_CONFIG)
-    produce(5)
+    produce(mirror.source, 5)
     worker = ShareConsumer(connect(mirror.source), 'workers', 'input', 0)
-    mirror.wait('accepted records', lambda: worker.poll({-1}) or start_offsets(mirror.source).get(0), 5)
-    produce(10)
+    mirror.wait('accepted records', lambda: worker.poll({-1}) or worker.accepted, set(range(5)))
     worker.client.close()
     assert call(mirror.source, 'ShareGroupHeartbeat', 1, GroupId='workers', MemberId='member-0', MemberEpoch=-1)['ErrorCode'] == 0
-    expected = start_offsets(mirror.source)
-    assert expected[0] > 0 and expected[1] == -1
-    mirror.wait('the start offsets', lambda: start_offsets(mirror.destination), expected)
+    assert start_offsets(mirror.source) == {0: 0, 1: -1, 2: -1}
+    mirror.wait('the start offsets', lambda: start_offsets(mirror.destination), {0: 5, 1: -1, 2: -1})
     mirror.promote('input', 'sums')
-    unfinished = set(range(expected[0], stable_ends(mirror.source)['input', 0]))
+    produce(mirror.destination, 3)
     worker = ShareConsumer(connect(mirror.destination), 'workers', 'input', 0)
-    assert worker.poll(unfinished) and worker.received == unfinished and len(unfinished) >= 10
+    assert worker.poll({5, 6, 7}) and worker.received == {5, 6, 7}
 
 
 @pytest.mark.long

@@ -36,7 +36,8 @@ static void check_group(struct mirror *m, const struct sampled_group *group)
             s, TEXT_FORMAT("group %s has offsets in %s, and %s; stop its consumers", group->name,
                            m->partitions[group->latest.items->slot]->topic->name,
                            group->activity == GROUP_ACTIVE ? "is active" : "cannot be described"));
-    } else if (group->has_changed && s->number > 1) {
+    } else if (group->has_changed && s->number > 1 && !group->is_share) {
+        /* A share group cannot commit without members, but its start offset rises with the copy. */
         groups_note_activity(
             s,
             TEXT_FORMAT("group %s is still committing offsets; stop its consumers", group->name));

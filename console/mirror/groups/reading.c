@@ -28,6 +28,9 @@ struct batch_of_groups {
     struct sampled_group **items;
     int32_t count;
     bool is_single; /* If the source does not take the request, there is no other to try. */
+    /* For share groups on the source: by slot, the copies' ends before the request was sent. */
+    const int64_t *copied_ends;
+    size_t slot_count;
 };
 
 /* The part of a response that concerns one group. */
@@ -239,6 +242,25 @@ static void on_offsets(struct call *call, const struct client_result *result)
     finish_call(call, result);
 }
 
+/* After the records 0 to 4 are acknowledged, Apache Kafka still stores the start offset 0 until the
+ * next acknowledgement. Only the lag of 0 shows that workers must not get those records again. */
+static int64_t find_start_offset(const struct describe_share_group_offsets_response_partition *in,
+                                 const struct batch_of_groups *batch, size_t slot)
+{
+    bool is_drained = in->error_code == KAFKA_NONE && in->start_offset >= 0 && in->lag == 0;
+    return is_drained && slot < batch->slot_count ? MAX(in->start_offset, batch->copied_ends[slot])
+                                                  : in->start_offset;
+}
+
+static const int64_t *list_copied_ends(const struct mirror *m, struct arena *arena)
+{
+    int64_t *ends = arena_array(arena, m->partition_count + 1, sizeof *ends);
+    FOR_EACH(p, m->partitions, m->partition_count) {
+        ends[(*p)->slot] = (*p)->copied_end;
+    }
+    return ends;
+}
+
 static void add_start_offsets(struct reading *r,
                               const struct describe_share_group_offsets_response_topic *topic)
 {
@@ -248,7 +270,7 @@ static void add_start_offsets(struct reading *r,
         const struct partition *p = find_partition(r->call->mirror, t, in->partition_index);
         if (p != NULL) {
             /* With a start offset, the error concerns only the lag. */
-            add_offset(r, p, in->start_offset, WIRE_STR_NULL,
+            add_offset(r, p, find_start_offset(in, r->call->ctx, p->slot), WIRE_STR_NULL,
                        in->start_offset > 0 ? KAFKA_NONE : in->error_code);
         }
     }
@@ -288,6 +310,10 @@ static void send_read(struct mirror *m, enum side side, struct batch_of_groups b
                                    : cluster_coordinator(first->name);
     struct call *call = mirror_call_new(m, side, &m->offset_job, on_start_offsets);
     batch.items = arena_dup(&call->arena, batch.items, (size_t)batch.count * sizeof *batch.items);
+    if (first->is_share && side == SOURCE) {
+        batch.copied_ends = list_copied_ends(m, &call->arena);
+        batch.slot_count = m->partition_count;
+    }
     call->ctx = arena_dup(&call->arena, &batch, sizeof batch);
     if (first->is_share) {
         struct describe_share_group_offsets_request *body =
@@ -299,7 +325,7 @@ static void send_read(struct mirror *m, enum side side, struct batch_of_groups b
         }
         /* Version 1 adds the lag, which a coordinator must get from the leaders. */
         mirror_call_send(call, m->clusters[side].control, to, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS,
-                         (struct call_versions){0, 0});
+                         (struct call_versions){0, side == SOURCE ? 1 : 0});
         return;
     }
     struct offset_fetch_request *body = MIRROR_CALL_BODY(call, offset_fetch_request);
@@ -370,7 +396,7 @@ static void send_batches(struct mirror *m, enum side side)
         groups[size++] = routes[i].group;
         if (i + 1 == count || size == GROUPS_PER_CALL ||
             compare_routes(&routes[i], &routes[i + 1]) != 0) {
-            send_read(m, side, (struct batch_of_groups){groups, size, false});
+            send_read(m, side, (struct batch_of_groups){.items = groups, .count = size});
             size = 0;
         }
     }
@@ -391,7 +417,8 @@ enum step_result groups_read_in_batches(struct mirror *m)
 static void read_if_due(struct mirror *m, struct sampled_group *group)
 {
     if (group->sides[SOURCE].read_sample != m->sampler->number && is_due(m, group, false)) {
-        send_read(m, SOURCE, (struct batch_of_groups){&group, 1, true});
+        send_read(m, SOURCE,
+                  (struct batch_of_groups){.items = &group, .count = 1, .is_single = true});
     }
 }
 
