@@ -70,7 +70,7 @@ TESTS_BY_SOURCE = {
     'console/cluster': 'ui_with_faulty_cluster incomplete_listings forbidden_apis connect_views registry console_views',
     'console/manifest': 'apply apply_cluster',
     'console/migration': 'console_views',
-    'console/mirror': 'mirror mirror_groups mirror_faults',
+    'console/mirror': 'mirror mirror_groups mirror_comparison mirror_faults',
     'console/model': 'realistic_cluster ui_with_faulty_cluster what_if clients healing log_dirs lagging_groups',
     'console/provision': 'setup',
     'console/records': 'records schemas transactional_records scripting',

@@ -20,7 +20,7 @@
 #   groups       the console's first screen and remedies in 100 incidents with real applications, and an hour of healthy ones
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
-#   mirror       200 rounds of killed and paused mirrors, killed nodes and cut links between two clusters, under traffic
+#   mirror       200 rounds of killed and paused mirrors, killed nodes, cut links and changed settings between two clusters, under traffic
 #   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;
 #                the rebuild and the drain of a broker in a cluster with 1,000 partitions
 #   tenants      one tenant exhausts each shared limit of three nodes, across restarts, and another is still served

@@ -580,6 +580,16 @@ groups:
             The mirror of {{ $value }} topic(s) keeps failing.
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmirrorretrying
 
+      - alert: BarnabasMirrorIncomplete
+        expr: |
+          max by (job) (barnabas_mirror_topics{state="incomplete"}) > 0
+        for: 1m
+        labels: {severity: warning, condition: mirror_incomplete}
+        annotations:
+          summary: >-
+            {{ $value }} mirror topic(s) lack something that their source has.
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmirrorincomplete
+
       - alert: BarnabasMirrorBehind
         expr: |
           max by (job) (barnabas_mirror_topics{state="behind"}) > 0

@@ -4,7 +4,12 @@
 #include "common/wire/messages/offset_commit.h"
 #include "console/mirror/mirror_internal.h"
 
-enum { TIMESTAMP_LATEST = -1, TIMESTAMP_EARLIEST = -2, FIRST_COMMIT_WITH_IDS = 10 };
+enum {
+    TIMESTAMP_LATEST = -1,
+    TIMESTAMP_EARLIEST = -2,
+    TIMESTAMP_EARLIEST_LOCAL = -4,
+    FIRST_COMMIT_WITH_IDS = 10
+};
 
 struct call *mirror_call_new(struct mirror *m, enum side side, struct job *job,
                              void (*done)(struct call *call, const struct client_result *result))
@@ -31,6 +36,30 @@ void mirror_call_free(struct call *call)
     mem_free(call);
 }
 
+/* A job reports the errors within its responses, and decides what a missing API means. This reports
+ * the requests that get no response, so that no job can overlook them. */
+static void note_response(const struct call *call, const struct client_result *result)
+{
+    struct mirror_cluster *c = &call->mirror->clusters[call->side];
+    struct failing_request *request =
+        ARRAY_FIND(item, c->failing_requests, c->failing_request_count,
+                   item->api_key == call->api_key && item->broker == call->broker);
+    bool has_failed = result->response == NULL && result->error != ERR_UNSUPPORTED;
+    if (request == NULL && has_failed) {
+        request =
+            MEM_PUSH(c->failing_requests, c->failing_request_count, c->failing_request_capacity);
+        *request = (struct failing_request){.api_key = call->api_key, .broker = call->broker};
+    }
+    if (request != NULL) {
+        mirror_note_outcome(call->mirror, &request->failure,
+                            has_failed
+                                ? TEXT_FORMAT("%s requests to the %s keep failing: %s",
+                                              wire_api_of(call->api_key)->name,
+                                              mirror_side_name(call->side), result->error_message)
+                                : NULL);
+    }
+}
+
 static void on_result(void *ctx, const struct client_result *result)
 {
     struct call *call = ctx;
@@ -39,6 +68,7 @@ static void on_result(void *ctx, const struct client_result *result)
     if (call->job != NULL) {
         ASSERT(call->job->call_count > 0);
         call->job->call_count--;
+        note_response(call, result);
     }
     mirror_call_free(call);
     mirror_wake(m);
@@ -55,6 +85,7 @@ void mirror_call_send(struct call *call, struct admin_client *client, struct clu
 {
     struct client_request request =
         client_request_of(api_key, call->body, MIRROR_TIMEOUT_MS, on_result, call);
+    call->api_key = api_key;
     request.build_body = build_body;
     request.min_version = versions.min;
     request.max_version = versions.max;
@@ -119,6 +150,7 @@ void mirror_call_match(struct call *call, struct wire_str name, const struct uui
 
 struct offset_lookup {
     mirror_offset_fn *found;
+    enum offset_kind kind;
 };
 
 static void on_offsets(struct call *call, const struct client_result *result)
@@ -135,6 +167,10 @@ static void on_offsets(struct call *call, const struct client_result *result)
         enum kafka_error error = in != NULL ? in->error_code : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         if (error == KAFKA_NONE && mirror_is_valid_offset(in->offset)) {
             lookup->found(call->mirror, entry, in->offset, NULL);
+            continue;
+        }
+        if (error == KAFKA_NONE && lookup->kind == OFFSET_AT_TIME && in->offset == -1) {
+            lookup->found(call->mirror, entry, INT64_MAX, NULL);
             continue;
         }
         call->mirror->clusters[call->side].needs_listing = true;
@@ -164,12 +200,15 @@ void mirror_list_offsets(struct call_set *set, struct job *job, enum offset_kind
             }
             *PUSH_ITEM(&call->arena, topic->partitions) = (struct list_offsets_request_partition){
                 p->index, p->leaders[call->side].epoch,
-                kind == OFFSET_START ? TIMESTAMP_EARLIEST : TIMESTAMP_LATEST};
+                kind == OFFSET_START         ? TIMESTAMP_EARLIEST
+                : kind == OFFSET_LOCAL_START ? TIMESTAMP_EARLIEST_LOCAL
+                : kind == OFFSET_AT_TIME     ? entry->offset
+                                             : TIMESTAMP_LATEST};
         }
         call->job = job;
         call->done = on_offsets;
-        call->ctx =
-            arena_dup(&call->arena, &(struct offset_lookup){found}, sizeof(struct offset_lookup));
+        call->ctx = arena_dup(&call->arena, &(struct offset_lookup){found, kind},
+                              sizeof(struct offset_lookup));
         mirror_call_send(call, call->mirror->clusters[call->side].control,
                          cluster_broker(call->broker), WIRE_LIST_OFFSETS, ANY_VERSION);
     }

@@ -19,8 +19,7 @@ enum {
     SHORT_FETCH_WAIT_MS = 20,
     TRICKLE_BYTES = MIRROR_FETCH_BYTES / 4,
     PARTITIONS_PER_PAUSE_MS = 50,
-    /* A new leader's high watermark can be lower than its predecessor's for a moment. */
-    SHORT_SOURCE_GRACE_MS = 5000,
+    LARGE_APPEND_BYTES = 1 << 20,
     LAST_FETCH_WITH_NAMES = 12,
     FIRST_FETCH_WITH_EPOCH = 12,
     FIRST_PRODUCE_WITH_IDS = 13
@@ -85,6 +84,14 @@ static void finish_append(struct mirror *m, const struct entry *entry,
                               TEXT_FORMAT("the destination refuses the records from offset %" PRId64
                                           ": %s",
                                           p->copied_end, text));
+    } else if (result->response == NULL && !result->not_sent && result->error != ERR_TIMEOUT &&
+               entry->records.size > LARGE_APPEND_BYTES && p->failure_count > 0) {
+        /* A broker closes the connection of a request that is too large, without an error code. */
+        p->fetch_bytes = p->fetch_bytes / 2 + 1;
+        fail_on(m, DESTINATION, p, "append to",
+                TEXT_FORMAT("%s. The records have %s; if that exceeds socket.request.max.bytes "
+                            "there, raise it",
+                            text, TEXT_SIZE((int64_t)entry->records.size)));
     } else {
         if (error == MIRROR_ERROR_WRONG_KIND) {
             mirror_refresh_topic(m, p->topic);
@@ -343,7 +350,13 @@ static void copy_records(struct call_set *appends, struct mirror *m, struct part
     }
 }
 
-/* Returns false, and fails or stops the partition, if the source's log is shorter than the copy. */
+/* Returns false, and changes the partition's phase, unless the source has committed all of the
+ * copy.
+ *
+ * A low high watermark is no evidence of a loss, however long it lasts. The copy ends at 1690 when
+ * both of the source's replicas crash. One returns with all records, but with the high watermark
+ * 1370 of its checkpoint, which stays until the other one is back. Only a log that ends before 1690
+ * refuses a Fetch from there as out of range. */
 static bool check_source_end(struct mirror *m, struct partition *p,
                              const struct fetch_response_partition *in)
 {
@@ -357,19 +370,18 @@ static bool check_source_end(struct mirror *m, struct partition *p,
         /* Compaction can hide a whole epoch from a new replica. */
         p->position_epoch = p->copied_epoch = -1;
         mirror_partition_restart(p);
+    } else if (in->high_watermark >= p->position && p->phase == PHASE_PROBING) {
+        mirror_partition_restart(p); /* The last record has not been compared yet. */
     } else if (in->high_watermark >= p->position) {
-        p->short_since_ms = 0;
         return true;
+    } else if (p->phase == PHASE_COMPARING) {
+        p->phase = PHASE_PROBING;
     } else {
-        const char *evidence =
-            TEXT_FORMAT("its log ends at offset %" PRId64 ", and the copy at %" PRId64,
-                        in->high_watermark, p->position);
-        p->short_since_ms = p->short_since_ms != 0 ? p->short_since_ms : mirror_now_ms(m);
-        if (mirror_now_ms(m) - p->short_since_ms >= SHORT_SOURCE_GRACE_MS) {
-            mirror_partition_diverge(m, p, evidence);
-        } else {
-            fail_on(m, SOURCE, p, "read", evidence);
-        }
+        fail_on(m, SOURCE, p, "read",
+                TEXT_FORMAT("its high watermark is %" PRId64 ", below the copy's end at %" PRId64
+                            ", as after a crash of several replicas; start the partition's other "
+                            "replicas there",
+                            in->high_watermark, p->position));
     }
     return false;
 }
@@ -506,8 +518,9 @@ static void send_fetch(struct call *call, struct admin_client *client, int32_t w
 
 static bool is_ready(const struct mirror *m, const struct partition *p)
 {
-    return mirror_partition_is_mirrored(p) && !p->is_reading && p->retry_ms <= mirror_now_ms(m) &&
-           p->leaders[SOURCE].id >= 0 && p->leaders[DESTINATION].id >= 0;
+    return mirror_partition_is_mirrored(p) && !p->topic->awaits_settings && !p->is_reading &&
+           p->retry_ms <= mirror_now_ms(m) && p->leaders[SOURCE].id >= 0 &&
+           p->leaders[DESTINATION].id >= 0;
 }
 
 static void fetch_from(struct mirror *m, struct link *link, bool may_copy_first)
@@ -519,7 +532,9 @@ static void fetch_from(struct mirror *m, struct link *link, bool may_copy_first)
         if (p->leaders[SOURCE].id != link->broker || !mirror_partition_is_mirrored(p)) {
             continue;
         }
-        if (!is_ready(m, p) || (p->phase != PHASE_COMPARING && p->phase != PHASE_COPYING) ||
+        bool is_fetched =
+            p->phase == PHASE_COMPARING || p->phase == PHASE_PROBING || p->phase == PHASE_COPYING;
+        if (!is_ready(m, p) || !is_fetched ||
             (p->position < p->first_copy_end && !may_copy_first) ||
             find_link(m, DESTINATION, p->leaders[DESTINATION].id)->pending_bytes >=
                 PENDING_BYTES_MAX) {

@@ -46,12 +46,14 @@ describe_group(const struct mirror *m, const struct sampled_group *group, struct
                                      .age_ms = groups_find_age_ms(m, group),
                                      .holder_partition = -1,
                                      .text = ""};
+    out.has_stored_copy = group->has_stored_copy;
     add_topics(m, group, &out, arena);
     if (group->problem != NULL) {
         out.text = arena_printf(arena, "group %.60s: %s", group->name, group->problem);
     } else if (group->holder != NULL) {
         out.holder_topic = group->holder->topic->name;
         out.holder_partition = group->holder->index;
+        out.hold_cause = groups_find_hold_cause(group->holder);
         out.text = arena_strdup(arena, groups_describe_hold(TEXT_FORMAT("group %.60s", group->name),
                                                             group->holder, TEXT_BUFFER));
     }

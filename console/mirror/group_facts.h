@@ -14,6 +14,13 @@ enum mirror_group_state {
     MIRROR_GROUP_FAILING /* Its offsets cannot be read or committed. */
 };
 
+enum hold_cause {
+    HOLD_LAG,
+    HOLD_FIRST_COPY,
+    HOLD_TRANSACTION,
+    HOLD_STOPPED /* Only an operator can end it. */
+};
+
 struct mirror_group_facts {
     const char *name;
     bool is_share;
@@ -28,6 +35,8 @@ struct mirror_group_facts {
     } topics;                 /* The mirrored topics in which it has offsets. */
     const char *holder_topic; /* With the next, what a held group waits for; else NULL and -1. */
     int32_t holder_partition;
+    enum hold_cause hold_cause;
+    bool has_stored_copy; /* The destination has offsets of it, however old they are. */
     const char *text; /* The cause and the remedy, or "" for the first two states. */
 };
 

@@ -1,4 +1,4 @@
-/* Creates a mirror, and runs its three jobs and its copy from two timers. */
+/* Creates a mirror, and runs its four jobs and its copy from two timers. */
 #include "console/mirror/mirror_internal.h"
 
 #include "console/cluster/config/cluster_context.h"
@@ -55,6 +55,7 @@ static void on_timer(uv_timer_t *timer)
     run_job(m, &m->topic_job);
     mirror_copy(m);
     run_job(m, &m->offset_job);
+    run_job(m, &m->start_job);
     run_job(m, &m->report_job);
 }
 
@@ -64,6 +65,7 @@ static void free_cluster(struct mirror_cluster *c)
     admin_client_free(c->control);
     mem_free(c->brokers);
     mem_free(c->links);
+    mem_free(c->failing_requests);
     mem_free(c->failure);
 }
 
@@ -101,13 +103,14 @@ enum err mirror_new(struct uv_loop_s *loop, const struct mirror_options *options
         free_cluster(&clusters[DESTINATION]);
         return error;
     }
+    int64_t report_interval_ms =
+        options->is_for_promotion ? LAST_REPORTS_INTERVAL_MS : MIRROR_REPORT_INTERVAL_MS;
     struct mirror *m = MEM_NEW(
         struct mirror, .options = *options, .clusters = {clusters[SOURCE], clusters[DESTINATION]},
         .topic_job = {.steps = mirror_topic_steps, .interval_ms = TOPIC_INTERVAL_MS},
         .offset_job = {.steps = mirror_offset_steps, .interval_ms = SAMPLE_INTERVAL_MS},
-        .report_job = {.steps = mirror_report_steps,
-                       .interval_ms = options->is_for_promotion ? LAST_REPORTS_INTERVAL_MS
-                                                                : MIRROR_REPORT_INTERVAL_MS},
+        .start_job = {.steps = mirror_start_steps, .interval_ms = report_interval_ms},
+        .report_job = {.steps = mirror_report_steps, .interval_ms = report_interval_ms},
         .sampler = mirror_sampler_new(), .open_handles = 2);
     FOR_EACH_ITEM(pattern, exclusions) {
         *PUSH_ITEM(&m->exclusion_arena, m->exclusions) =
@@ -150,10 +153,10 @@ void mirror_free(struct mirror *m)
     arena_free(&m->exclusion_arena);
     arena_free(&m->topic_job.arena);
     arena_free(&m->offset_job.arena);
+    arena_free(&m->start_job.arena);
     arena_free(&m->report_job.arena);
     mem_free(m->partitions);
     mem_free(m->offset_failure);
-    mem_free(m->offset_notice);
     mem_free(m->report_problem);
     uv_close((uv_handle_t *)&m->tick, on_closed);
     uv_close((uv_handle_t *)&m->wake, on_closed);
@@ -174,7 +177,10 @@ DEFINE_ORDER(compare_topics, struct mirror_topic_status, strcmp(a->name, b->name
 
 static struct mirror_topic_status describe_topic(const struct topic *t, struct arena *arena)
 {
-    struct mirror_topic_status out = {t->name, t->state, t->sides[SOURCE].partition_count,
+    struct mirror_topic_status out = {t->name,
+                                      t->state,
+                                      t->sides[SOURCE].partition_count,
+                                      t->sides[DESTINATION].replica_count,
                                       .problem = text_or(t->problem, ""),
                                       .notice = text_or(t->held, "")};
     if (t->state == MIRROR_TOPIC_NEW && t->left_out != NULL) {
@@ -201,9 +207,19 @@ struct mirror_status mirror_status(const struct mirror *m, struct arena *arena)
         .failure = text_or(m->clusters[SOURCE].failure, text_or(m->clusters[DESTINATION].failure,
                                                                 text_or(m->report_problem, ""))),
         .sample = m->sample};
+    if (status.failure[0] == '\0') {
+        status.failure = text_or(mirror_find_lasting_failure(m), m->start_failure.text);
+    }
+    status.has_compared =
+        ARRAY_ALL(p, m->partitions, m->partition_count,
+                  (*p)->has_compared_starts || (*p)->topic->problem != NULL ||
+                      !mirror_partition_is_mirrored(*p) ||
+                      (*p)->index >= (*p)->topic->sides[DESTINATION].partition_count);
+    struct topic_groups groups = mirror_sort_groups(m, arena);
     HASH_FOREACH(t, m->topics) {
         if (t->state != MIRROR_TOPIC_ABSENT) {
             struct mirror_topic_status topic = describe_topic(t, arena);
+            topic.findings = mirror_compare_topic(t, &groups, arena);
             status.failure = status.failure[0] == '\0' && topic.failure != NULL
                                  ? arena_printf(arena, "topic %s: %s", t->name, topic.failure)
                                  : status.failure;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "common/wire/mirror.h"
+#include "console/mirror/comparison.h"
 #include "console/mirror/topic_settings.h"
 
 struct mirror;
@@ -59,10 +60,12 @@ struct mirror_topic_status {
     const char *name;
     enum mirror_topic_state state;
     int32_t partition_count;
+    int32_t replica_count; /* The copy's, or what a new one would get. */
     int64_t remaining;   /* The offsets that have yet to be copied, as far as they are known. */
     const char *problem; /* Why the topic or one of its partitions is not being copied, or "". */
     const char *failure; /* The last error of a partition that is being retried, or NULL. */
     const char *notice;  /* The settings that are left out or held, or "". */
+    struct mirror_findings findings;
 };
 
 /* The result of the last sample. */
@@ -77,6 +80,7 @@ struct mirror_sample {
 
 struct mirror_status {
     bool knows_topics;          /* Both clusters have described their topics. */
+    bool has_compared;          /* The findings cover the starts of all mirrored partitions. */
     bool is_denied;             /* A cluster refuses the login. */
     const char *destination_id; /* NULL until it is known. */
     const char *failure;        /* Why a cluster cannot be read now, or "". */

@@ -8,6 +8,7 @@
 #include "common/base/token_bucket.h"
 #include "console/base/text_format.h"
 #include "console/cluster/admin_client.h"
+#include "console/mirror/comparison.h"
 #include "console/mirror/continuity.h"
 #include "console/mirror/mirror.h"
 #include "console/mirror/settings_comparison.h"
@@ -19,11 +20,39 @@ enum side { SOURCE, DESTINATION, SIDE_COUNT };
 
 enum { MIRROR_TIMEOUT_MS = 30000, MIRROR_RESOURCE_TOPIC = 2, MIRROR_FETCH_BYTES = 4 << 20 };
 
+/* An election on either cluster takes less than this, and is not worth a report. */
+enum { MIRROR_LASTING_FAILURE_MS = 30000 };
+
+/* Follows the text of a stopped partition's report, and precedes the name of a group. */
+#define MIRROR_RELEASES_GROUPS ". `barnabas mirror failover` also releases the offsets of group"
+
+/* The outcome of something that the mirror repeats. A zeroed struct has not failed. */
+struct lasting_failure {
+    char text[TEXT_MAX]; /* "" if the last attempt has succeeded. */
+    int64_t first_ms;    /* Every attempt from this one to the last one has failed. */
+    int64_t last_ms;
+};
+
+struct failing_request {
+    int16_t api_key;
+    int32_t broker;
+    struct lasting_failure failure;
+};
+
+/* A partition's part in a pass of the start job. */
+struct start_check {
+    bool is_running;
+    struct mirror_start_facts facts;
+    int64_t retention_ms; /* The source's limits when the last check ended. */
+    int64_t retention_bytes;
+};
+
 /* Any failure returns a partition to the first phase, so it has no other path of recovery. */
 enum phase {
     PHASE_LOCATING,      /* It asks the destination for the end of the copy. */
     PHASE_READING_COPY,  /* It reads the copy's last record. */
     PHASE_COMPARING,     /* It fetches that record from the source. */
+    PHASE_PROBING,       /* The source's high watermark is too low, so it fetches at the end. */
     PHASE_COPYING,       /* It fetches from `position`, and appends. */
     PHASE_FINDING_START, /* The source lacks the offset, and is asked where its log starts. */
     PHASE_SKIPPING       /* It appends placeholders up to the source's log start offset. */
@@ -57,7 +86,6 @@ struct partition {
     int32_t position_epoch;
     struct fingerprint fingerprint;
     int64_t missing_offset; /* For PHASE_FINDING_START, the offset that was out of range. */
-    int64_t short_since_ms; /* Since when the source has ended before the copy, or 0. */
     bool has_only_placeholders;
     int32_t fetch_bytes;     /* The limit of its Fetch, which falls if an append is too large. */
     int64_t announced_start; /* The source_start_offset of its appends. */
@@ -72,6 +100,10 @@ struct partition {
     int64_t caught_up_ms;
     int64_t target_end;
     int64_t target_ms;
+
+    struct mirror_start_facts starts;
+    bool has_compared_starts; /* Otherwise `starts` come from an earlier mirror's report. */
+    struct start_check start_check;
 
     int64_t sampled_end; /* The source's end in the current sample of offsets, or -1. */
     int64_t previous_sampled_end;
@@ -124,6 +156,7 @@ struct topic {
     char *left_out;
     char *own_offsets; /* Names a group whose offsets the mirror no longer updates. */
     int64_t late_write_warning_ms;
+    bool was_incomplete; /* In its last reports. */
     struct partition **partitions;
     size_t partition_count;
     size_t partition_capacity;
@@ -173,6 +206,7 @@ struct call {
     struct job *job;                                               /* May be NULL. */
     enum side side;
     int32_t broker;
+    int16_t api_key;
     void *body;
     void *ctx;
     struct {
@@ -212,6 +246,9 @@ struct mirror_cluster {
     struct link *links;
     size_t link_count;
     size_t link_capacity;
+    struct failing_request *failing_requests; /* The jobs' requests that have ever failed. */
+    size_t failing_request_count;
+    size_t failing_request_capacity;
 };
 
 struct mirror {
@@ -239,18 +276,20 @@ struct mirror {
     struct job topic_job;
     struct job offset_job;
     struct job report_job;
+    struct job start_job;
+    const char *start_error; /* Of the current pass of the start job, or NULL. */
+    struct lasting_failure start_failure;
+    struct lasting_failure report_failure;
     struct sampler *sampler;
     bool is_sample_outdated; /* A destination topic has been replaced since the sample began. */
     struct mirror_sample sample;
-    /* Why the offsets of some or all groups are not being copied, or NULL. A failure is reported
-     * as MIRROR_RETRYING, and a notice only as a text. */
-    char *offset_failure;
-    char *offset_notice;
+    char *offset_failure; /* Why the samples have been failing for a while, or NULL. */
     char *report_problem;
     struct {
         int64_t time_ms;
         int64_t copied_bytes;
         bool was_following;
+        bool is_complete; /* The last reports had nothing pending or missing. */
     } progress;
 };
 
@@ -278,6 +317,14 @@ void mirror_log(const struct mirror *m, bool is_warning, const char *format, ...
 /* Replaces *slot with a copy of `text`. NULL or "" clears it. Returns true if there is a new text.
  */
 bool mirror_set_text(char **slot, const char *text);
+/* Records an attempt, whose `error` is NULL if it has succeeded. Logs a failure once it lasts. */
+void mirror_note_outcome(const struct mirror *m, struct lasting_failure *failure,
+                         const char *error);
+/* These return NULL unless attempts have been failing for MIRROR_LASTING_FAILURE_MS. The second one
+ * looks at the requests of all jobs. */
+const char *mirror_lasting_failure_text(const struct mirror *m,
+                                        const struct lasting_failure *failure);
+const char *mirror_find_lasting_failure(const struct mirror *m);
 /* Returns "source" or "destination". */
 const char *mirror_side_name(enum side side);
 /* Formats the error of a call that has no response, or else the Kafka error and its `message`. */
@@ -312,7 +359,14 @@ void mirror_call_match(struct call *call, struct wire_str name, const struct uui
  * -1 and the error. */
 typedef void mirror_offset_fn(struct mirror *m, const struct entry *entry, int64_t offset,
                               const char *error);
-enum offset_kind { OFFSET_START, OFFSET_STABLE_END, OFFSET_END };
+enum offset_kind {
+    OFFSET_START,
+    OFFSET_LOCAL_START,
+    OFFSET_AT_TIME, /* The entry's offset is a Unix time. INT64_MAX means that no record is as new.
+                     */
+    OFFSET_STABLE_END,
+    OFFSET_END
+};
 void mirror_list_offsets(struct call_set *set, struct job *job, enum offset_kind kind,
                          mirror_offset_fn *found);
 /* These build and send a mirror's OffsetCommit. `group` and `metadata` must outlive the call. */
@@ -362,6 +416,20 @@ void mirror_copy(struct mirror *m);
 extern job_step_fn *const mirror_offset_steps[];
 struct sampler *mirror_sampler_new(void);
 void mirror_sampler_free(struct sampler *sampler);
+
+/* starts.c */
+extern job_step_fn *const mirror_start_steps[];
+
+/* findings.c */
+struct topic_groups {
+    struct topic_group *items;
+    int32_t count;
+};
+/* Returns the groups whose offsets are not simply copied, sorted by topic. */
+struct topic_groups mirror_sort_groups(const struct mirror *m, struct arena *arena);
+/* With NULL for `t`, this compares the groups whose topics are unknown. */
+struct mirror_findings mirror_compare_topic(const struct topic *t,
+                                            const struct topic_groups *groups, struct arena *arena);
 
 /* reports.c */
 extern job_step_fn *const mirror_report_steps[];

@@ -6,8 +6,6 @@ enum {
     BACKOFF_MIN_MS = 50,
     BACKOFF_MAX_MS = 2000,
     STOPPED_CHECK_MS = 10000,
-    /* An election on either cluster takes less than this, and is not worth a report. */
-    RETRYING_AFTER_MS = 30000,
     OPEN_TRANSACTION_NOTICE_MS = 60000
 };
 
@@ -159,17 +157,19 @@ void mirror_partition_load_report(struct mirror *m, struct partition *p,
     p->source_end = report->source_end;
     p->first_copy_end = report->first_copy_end;
     p->offsets_time_ms = report->offsets_time_ms;
+    p->starts = (struct mirror_start_facts){report->missing_to, report->missing_from, 0};
+    if (m->options.is_for_promotion) {
+        p->topic->chosen_settings = report->chosen_settings;
+    }
     p->seen_ms = mirror_now_ms(m) - MIN(age_ms + report->seen_age_ms, age_max_ms);
     p->caught_up_ms = mirror_now_ms(m) - MIN(age_ms + report->lag_ms, age_max_ms);
     if (report->state == MIRROR_STOPPED && starts_with(report->text, DIVERGED)) {
-        mirror_partition_stop(m, p, report->text);
+        const char *groups = strstr(report->text, MIRROR_RELEASES_GROUPS);
+        int size = groups != NULL ? (int)(groups - report->text) : MIRROR_REPORT_TEXT_BYTES;
+        mirror_partition_stop(m, p, TEXT_FORMAT("%.*s", size, report->text));
         p->retry_ms = 0;
     } else if (starts_with(report->text, MISSED_TOMBSTONES)) {
         (void)mirror_set_text(&p->notice, report->text);
-        /* A promotion ends the reports, and with them this notice. */
-        if (m->options.is_for_promotion) {
-            mirror_log(m, true, "%s-%d: %s", p->topic->name, p->index, p->notice);
-        }
     }
 }
 
@@ -186,20 +186,25 @@ struct mirror_report mirror_partition_report(const struct mirror *m, const struc
         .first_copy_end = p->first_copy_end,
         .time_ms = clock_ms(),
         .offsets_time_ms = p->offsets_time_ms,
-        .source_checksum = mirror_checksum_cluster_id(p->topic->mark.cluster_id)};
+        .source_checksum = mirror_checksum_cluster_id(p->topic->mark.cluster_id),
+        .chosen_settings = p->topic->chosen_settings};
+    if (mirror_compare_starts(&p->starts, p->copied_end, p->topic->comparison)) {
+        report.missing_from = p->starts.source_kept_start;
+        report.missing_to = p->starts.copy_start;
+    }
     const char *text = text_or(p->notice, "");
     char open_transaction[TEXT_MAX];
     if (p->stop != NULL || p->topic->state == MIRROR_TOPIC_ORPHANED) {
         report.state = MIRROR_STOPPED;
         text = text_or(p->stop, text_or(p->topic->problem, ""));
-    } else if (p->failure != NULL && now_ms - p->failing_since_ms >= RETRYING_AFTER_MS) {
+    } else if (p->failure != NULL && now_ms - p->failing_since_ms >= MIRROR_LASTING_FAILURE_MS) {
         report.state = MIRROR_RETRYING;
         text = p->failure;
     } else if (p->copied_end == p->source_stable_end && p->copied_end < p->source_end &&
                report.lag_ms >= OPEN_TRANSACTION_NOTICE_MS) {
         text = text_format(open_transaction,
                            "a transaction has been open on the source since offset %" PRId64
-                           ", which holds back the later records and all groups' offsets"
+                           ", which holds back the later records"
                            "; if it hangs, end it there with `barnabas transaction abort`",
                            p->copied_end);
     }

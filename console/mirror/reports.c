@@ -1,5 +1,5 @@
-/* The report job: stores each partition's state on the destination (common/wire/mirror.h), and logs
- * the progress while the mirror is not following its source. */
+/* The report job: stores each partition's state and the comparison's findings on the destination
+ * (common/wire/mirror.h), and logs the progress while the mirror is not following its source. */
 #include "common/base/quantity.h"
 #include "console/mirror/mirror_internal.h"
 
@@ -18,6 +18,15 @@ static void on_reported(struct call *call, const struct client_result *result)
                    mirror_commit_error(entry) != KAFKA_NONE &&
                        mirror_commit_error(entry) != MIRROR_ERROR_WRONG_KIND &&
                        !kafka_error_retriable(mirror_commit_error(entry)));
+    const struct entry *unanswered =
+        ARRAY_FIND(entry, call->entries.items, call->entries.count,
+                   result->response != NULL && mirror_commit_error(entry) != KAFKA_NONE &&
+                       kafka_error_retriable(mirror_commit_error(entry)));
+    mirror_note_outcome(m, &m->report_failure,
+                        unanswered == NULL
+                            ? NULL
+                            : TEXT_FORMAT("the destination does not store the mirror's reports: %s",
+                                          kafka_error_name(mirror_commit_error(unanswered))));
     if (mirror_set_text(
             &m->report_problem,
             failed == NULL ? NULL
@@ -53,55 +62,151 @@ struct shared_texts {
     const char *notice;
 };
 
-static void add_text(struct mirror_report *report, const struct topic *t,
-                     struct shared_texts *shared)
+static void set_text(struct mirror_report *report, const char *text)
 {
-    char buffer[TEXT_MAX];
-    const char *text = text_or(t->problem, t->held);
-    if (shared->failure != NULL && report->state < MIRROR_RETRYING) {
+    snprintf(report->text, sizeof report->text, "%.*s", (int)sizeof report->text - 1, text);
+}
+
+static void apply_finding(struct mirror_report *report, const struct mirror_finding *finding)
+{
+    if (mirror_finding_is_incident(finding) && report->state < MIRROR_INCOMPLETE) {
+        report->state = MIRROR_INCOMPLETE;
+        set_text(report, finding->text);
+    } else if (finding->group != NULL && finding->partition >= 0 &&
+               report->state == MIRROR_STOPPED &&
+               strstr(report->text, MIRROR_RELEASES_GROUPS) == NULL) {
+        set_text(report,
+                 TEXT_FORMAT("%s" MIRROR_RELEASES_GROUPS " %.100s", report->text, finding->group));
+    } else if (finding->kind == MIRROR_FINDING_OFFSETS_PENDING &&
+               report->state == MIRROR_FOLLOWING && !mirror_lag_is_incident(report->lag_ms)) {
+        report->state = MIRROR_FIRST_COPY; /* With more lag, that would suppress an alert. */
+    } else if (finding->kind == MIRROR_FINDING_NOTICE && report->text[0] == '\0') {
+        set_text(report, finding->text);
+    }
+}
+
+/* Completes the report of partition 0. */
+static void add_topic_text(struct mirror_report *report, const struct topic *t,
+                           struct shared_texts *shared)
+{
+    bool keeps_less = t->comparison != NULL && t->comparison->keeps_less;
+    if (t->problem != NULL && report->state < MIRROR_RETRYING &&
+        report->missing_to <= report->missing_from) {
+        report->state = keeps_less ? MIRROR_INCOMPLETE : MIRROR_RETRYING;
+        set_text(report, t->problem);
+    } else if (shared->failure != NULL && report->state < MIRROR_INCOMPLETE) {
         report->state = MIRROR_RETRYING;
-        text = text_format(buffer, MIRROR_REPORT_ELSEWHERE "%s", shared->failure);
+        set_text(report, TEXT_FORMAT(MIRROR_REPORT_ELSEWHERE "%s", shared->failure));
         shared->failure = NULL;
-    } else if (t->problem != NULL && report->state < MIRROR_RETRYING &&
-               t->sides[DESTINATION].partition_count < t->sides[SOURCE].partition_count) {
-        report->state = MIRROR_RETRYING; /* The missing partitions have no reports of their own. */
     } else if (report->text[0] != '\0') {
         return;
-    } else if (text == NULL && t->own_offsets != NULL) {
-        text =
-            text_format(buffer,
-                        "group %.100s has committed on this cluster, so its offsets are no longer "
-                        "copied; unless it has moved here, delete the group here",
-                        t->own_offsets);
-    } else if (text == NULL) {
-        text = shared->notice;
+    } else if (t->held != NULL) {
+        set_text(report, t->held);
+    } else if (t->own_offsets != NULL) {
+        set_text(report,
+                 TEXT_FORMAT("group %.100s has committed on this cluster, so its offsets are no "
+                             "longer copied; unless it has moved here, delete the group here",
+                             t->own_offsets));
+    } else if (shared->notice != NULL) {
+        set_text(report, shared->notice);
         shared->notice = NULL;
     }
-    snprintf(report->text, sizeof report->text, "%.*s", (int)sizeof report->text - 1,
-             text_or(text, ""));
+}
+
+static void describe_differences(struct mirror_report *report, const struct topic *t)
+{
+    const char *text = t->comparison != NULL ? t->comparison->text : "";
+    int size_max = (int)sizeof report->differences - (int)sizeof "...";
+    snprintf(report->differences, sizeof report->differences, "%.*s%s", size_max, text,
+             strlen(text) > (size_t)size_max ? "..." : "");
+}
+
+/* The log has each topic's first incident, and its end. */
+static void log_incident(struct mirror *m, struct topic *t, const struct mirror_findings *findings)
+{
+    bool is_incomplete = findings->count > 0 && mirror_finding_is_incident(findings->items);
+    if (m->clusters[SOURCE].failure != NULL) {
+        return; /* All topics' offsets then grow old, and one line has said why. */
+    }
+    if (is_incomplete && !t->was_incomplete && !m->options.is_for_promotion) {
+        mirror_log(m, true, "topic %s is incomplete: %s", t->name, findings->items->text);
+    } else if (!is_incomplete && t->was_incomplete && t->state == MIRROR_TOPIC_MIRRORED) {
+        mirror_log(m, false, "topic %s is complete again", t->name);
+    }
+    t->was_incomplete = is_incomplete;
+}
+
+/* Returns a report for each of the destination's partitions. */
+static struct mirror_report *build_reports(struct mirror *m, struct topic *t,
+                                           const struct topic_groups *groups,
+                                           struct shared_texts *shared, struct arena *arena)
+{
+    int32_t count = t->sides[DESTINATION].partition_count;
+    ASSERT(count > 0);
+    struct mirror_report *reports = arena_array(arena, (size_t)count, sizeof *reports);
+    for (int32_t i = 0; i < count; i++) {
+        reports[i] = mirror_partition_report(m, t->partitions[i]);
+    }
+    struct mirror_findings findings = mirror_compare_topic(t, groups, arena);
+    FOR_EACH_ITEM(finding, findings) {
+        apply_finding(&reports[finding->partition < count ? MAX(finding->partition, 0) : 0],
+                      finding);
+    }
+    add_topic_text(reports, t, shared);
+    describe_differences(reports, t);
+    log_incident(m, t, &findings);
+    return reports;
+}
+
+static struct shared_texts find_shared_texts(struct mirror *m, const struct topic_groups *groups,
+                                             struct arena *arena)
+{
+    /* A failover would lose all of a missing topic, so that must raise an alert. */
+    struct shared_texts shared = {
+        text_or(arena_strdup_or_null(arena, describe_missing_topics(m, false, TEXT_BUFFER)),
+                text_or(m->offset_failure, mirror_find_lasting_failure(m))),
+        NULL};
+    struct mirror_findings findings = mirror_compare_topic(NULL, groups, arena);
+    FOR_EACH_ITEM(finding, findings) {
+        if (mirror_finding_is_incident(finding)) {
+            shared.failure = text_or(shared.failure, finding->text);
+        } else if (finding->kind == MIRROR_FINDING_NOTICE) {
+            shared.notice = text_or(shared.notice, finding->text);
+        }
+    }
+    shared.notice = text_or(
+        shared.notice, arena_strdup_or_null(arena, describe_missing_topics(m, true, TEXT_BUFFER)));
+    return shared;
 }
 
 static enum step_result send_reports(struct mirror *m)
 {
-    /* A failover would lose all of a missing topic, so that must raise an alert. */
-    const char *missing = describe_missing_topics(m, false, TEXT_BUFFER);
-    const char *deleted = describe_missing_topics(m, true, TEXT_BUFFER);
-    struct shared_texts shared = {text_or(missing, m->offset_failure),
-                                  text_or(m->offset_notice, deleted)};
+    if (!m->may_write) {
+        return STEP_END;
+    }
+    struct topic_groups groups = mirror_sort_groups(m, &m->report_job.arena);
+    struct shared_texts shared = find_shared_texts(m, &groups, &m->report_job.arena);
     struct call *call = NULL;
+    bool awaits_topics = false;
+    int following_count = 0;
+    int count = 0;
     HASH_FOREACH(t, m->topics) {
-        bool is_reported = m->may_write &&
-                           (t->state == MIRROR_TOPIC_MIRRORED || t->state == MIRROR_TOPIC_ORPHANED);
-        for (int32_t i = 0; is_reported && i < t->sides[DESTINATION].partition_count; i++) {
-            struct mirror_report report = mirror_partition_report(m, t->partitions[i]);
-            if (i == 0) {
-                add_text(&report, t, &shared);
-            }
+        if (t->state != MIRROR_TOPIC_MIRRORED && t->state != MIRROR_TOPIC_ORPHANED) {
+            awaits_topics |= t->problem == NULL &&
+                             (t->state == MIRROR_TOPIC_NEW || t->state == MIRROR_TOPIC_UNKNOWN);
+            continue;
+        }
+        LOCAL_ARENA(arena);
+        const struct mirror_report *reports = build_reports(m, t, &groups, &shared, &arena);
+        for (int32_t i = 0; i < t->sides[DESTINATION].partition_count; i++) {
+            count += t->state == MIRROR_TOPIC_MIRRORED;
+            following_count += reports[i].state == MIRROR_FOLLOWING ||
+                               starts_with(reports[i].text, MIRROR_REPORT_ELSEWHERE);
             call = call != NULL
                        ? call
                        : mirror_commit_new(m, &m->report_job, MIRROR_REPORT_GROUP, on_reported);
             mirror_commit_add(call, t->partitions[i], -1,
-                              mirror_report_format(&report, &call->arena));
+                              mirror_report_format(&reports[i], &call->arena));
             if (call->entries.count == REPORTS_PER_CALL) {
                 RELEASE_AND_NULL(mirror_commit_send, call);
             }
@@ -110,6 +215,7 @@ static enum step_result send_reports(struct mirror *m)
     if (call != NULL) {
         mirror_commit_send(call);
     }
+    m->progress.is_complete = following_count == count && !awaits_topics;
     return STEP_NEXT;
 }
 
@@ -153,11 +259,13 @@ static enum step_result log_progress(struct mirror *m)
     bool is_following =
         totals.by_state[MIRROR_FOLLOWING] == totals.partitions && totals.lag_ms < BEHIND_MS;
     int64_t elapsed_ms = mirror_now_ms(m) - m->progress.time_ms;
-    if (totals.partitions == 0 || !m->may_write || m->options.is_for_promotion ||
+    if (totals.partitions == 0 || m->options.is_for_promotion ||
         (!is_following && elapsed_ms < PROGRESS_INTERVAL_MS)) {
         return STEP_NEXT;
     }
-    if (is_following && !m->progress.was_following) {
+    /* With all records here, the groups' offsets or an incident can still stand in the way. */
+    bool is_up_to_date = is_following && m->progress.is_complete;
+    if (is_up_to_date && !m->progress.was_following) {
         const char *missing = describe_missing_topics(m, false, TEXT_BUFFER);
         mirror_log(m, missing != NULL, "up to date with %d topic%s (%d partition%s)%s%s",
                    QUANTITY(totals.topics), QUANTITY(totals.partitions),
@@ -187,10 +295,10 @@ static enum step_result log_progress(struct mirror *m)
         }
         mirror_log(m, totals.failing != NULL, "%s", line);
     }
-    m->progress.was_following = is_following;
+    m->progress.was_following = is_up_to_date;
     m->progress.time_ms = mirror_now_ms(m);
     m->progress.copied_bytes = m->copied_bytes;
     return STEP_NEXT;
 }
 
-job_step_fn *const mirror_report_steps[] = {log_progress, send_reports, NULL};
+job_step_fn *const mirror_report_steps[] = {send_reports, log_progress, NULL};

@@ -59,7 +59,8 @@ class Requests(Client):
     def reports(self):
         """Returns {(topic, partition): Report}."""
         matches = {key: re.fullmatch(r'(?s)(\S+) copied=(-?\d+).*?;(.*)', row['Metadata']) for key, row in self.offset_details(REPORT_GROUP).items()}
-        return {key: Report(match[1], int(match[2]), match[3], match[0]) for key, match in matches.items()}
+        return {key: Report('incomplete' if ' incomplete=1' in match[0].partition(';')[0] else match[1], int(match[2]), match[3], match[0])
+                for key, match in matches.items()}
 
 
 def offset_rows(offsets):
@@ -154,14 +155,14 @@ class Side(Cluster):
 class Console:
     """A running console, with its own directory for console.ini and the change journal."""
 
-    def __init__(self, *arguments, contexts=''):
+    def __init__(self, *arguments, contexts='', program=BARNABAS):
         root = tempfile.mkdtemp(prefix='barnabas-test.')
         self.root, self.arguments = root, arguments
         os.mkdir(root + '/barnabas')
         with open(root + '/barnabas/console.ini', 'w') as file:
             file.write(contexts)
         with open(root + '/log', 'w') as log:
-            self.process = subprocess.Popen([BARNABAS, *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+            self.process = subprocess.Popen([program, *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             env=dict(os.environ, XDG_CONFIG_HOME=root, XDG_STATE_HOME=root))
         resources.register(self)
 

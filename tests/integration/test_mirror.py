@@ -570,10 +570,10 @@ def test_groups_that_cannot_be_read_or_committed_are_reported():
     # An ACL for another user closes the group to everybody else.
     pair.destination.command('acl', 'create', 'other', 'read', 'group:closed')
     pair.source.requests.commit('closed', {('guarded', 0): 3})
-    pair.wait_for_report(mirror, 'guarded', 'retrying', 'elsewhere: group closed: cannot commit')
+    pair.wait_for_report(mirror, 'guarded', 'incomplete', 'group closed: cannot commit')
 
     pair.source.command('acl', 'create', 'other', 'read', 'group:closed')
-    pair.wait_for_report(mirror, 'guarded', 'following', 'grant Describe')
+    pair.wait_for_report(mirror, 'guarded', 'incomplete', 'grant Describe')
     assert 'group closed' in pair.promote('guarded', status=1)
     assert pair.destination.try_write('guarded') == POLICY_VIOLATION
 

@@ -57,6 +57,7 @@ FAULTS = {
     'MirrorSilent': {'barnabas_mirror_topics{state="silent"}': ('0+0', '3+0')},
     'MirrorStopped': {'barnabas_mirror_topics{state="stopped"}': ('0+0', '3+0')},
     'MirrorRetrying': {'barnabas_mirror_topics{state="retrying"}': ('0+0', '3+0')},
+    'MirrorIncomplete': {'barnabas_mirror_topics{state="incomplete"}': ('0+0', '3+0')},
     'MirrorBehind': {'barnabas_mirror_topics{state="behind"}': ('0+0', '3+0')},
     'UnexplainedData': {'barnabas_set_aside_unexplained_items': ('0+0', '1+0')},
     'ReplicaConflict': {'barnabas_conflicting_replicas': ('0+0', '1+0')},

@@ -5,6 +5,7 @@
 
 #include "console/actions/kinds/config_list.h"
 #include "console/app/action_runner.h"
+#include "console/app/action_steps.h"
 #include "console/app/commands.h"
 #include "console/cluster/config/connection_options.h"
 
@@ -153,6 +154,67 @@ int64_t mirror_command_timeout_ms(const struct options *o)
 {
     enum { DEFAULT_MS = 40000 }; /* Longer than one request, whose error says more. */
     return o->has_timeout ? o->timeout_ms : DEFAULT_MS;
+}
+
+bool mirror_command_await_comparison(struct mirror_command *c, struct err_text *text)
+{
+    uv_update_time(&c->session.loop);
+    uint64_t deadline_ms =
+        uv_now(&c->session.loop) + (uint64_t)mirror_command_timeout_ms(c->options);
+    while (!c->status.has_compared) {
+        if (c->is_interrupted || uv_now(&c->session.loop) >= deadline_ms) {
+            return ERR_FAIL(text, false, "the copies could not be compared with the source: %.400s",
+                            c->is_interrupted              ? "interrupted"
+                            : c->status.failure[0] != '\0' ? c->status.failure
+                                                           : "a partition has no leader");
+        }
+        mirror_command_wait(c);
+    }
+    return true;
+}
+
+struct difference {
+    const char *text;
+    const char *topic;
+};
+
+DEFINE_ORDER(by_text, struct difference, strcmp(a->text, b->text), strcmp(a->topic, b->topic))
+
+void mirror_command_print_differences(const struct mirror_command *c)
+{
+    LOCAL_ARENA(arena);
+    struct {
+        struct difference *items;
+        int32_t count;
+    } all = {0};
+    FOR_EACH_ITEM(topic, c->status.topics) {
+        FOR_EACH_ITEM(finding, topic->findings) {
+            if (finding->kind <= MIRROR_FINDING_NOTICE) {
+                *PUSH_ITEM(&arena, all) = (struct difference){
+                    finding->text,
+                    finding->partition < 0
+                        ? topic->name
+                        : arena_printf(&arena, "%s-%d", topic->name, finding->partition)};
+            }
+        }
+    }
+    ARRAY_SORT(all.items, all.count, by_text);
+    FILE *to = action_steps_output(c->options);
+    fprintf(to, "\nAfter a switch, this differs from the source:\n");
+    for (int32_t first = 0, end = 0; first < all.count; first = end) {
+        while (end < all.count && strcmp(all.items[end].text, all.items[first].text) == 0) {
+            end++;
+        }
+        bool is_everywhere = end - first > 1 && end - first == c->status.topics.count &&
+                             strcmp(all.items[first].topic, c->status.topics.items->name) == 0;
+        fprintf(to, "  %s", is_everywhere ? "all topics" : "");
+        for (int32_t i = first; i < end && !is_everywhere; i++) {
+            fprintf(to, "%s%s", i > first ? ", " : "", TEXT_SAFE(all.items[i].topic));
+        }
+        fprintf(to, ": %s\n", TEXT_SAFE(all.items[first].text));
+    }
+    fprintf(to, "  the cluster: users, ACLs, quotas and the settings of groups are neither copied "
+                "nor compared\n\n");
 }
 
 const char *mirror_command_find_unmatched(const struct mirror_command *c)

@@ -33,6 +33,12 @@ int mirror_command_open(struct mirror_command *c, const struct options *o, bool 
 void mirror_command_close(struct mirror_command *c);
 /* Runs the mirror for a moment, or until a sample ends, and updates c->status. */
 void mirror_command_wait(struct mirror_command *c);
+/* Waits until the topics' findings are complete. Returns false, with the reason in `text`, if that
+ * takes longer than the timeout. */
+bool mirror_command_await_comparison(struct mirror_command *c, struct err_text *text);
+/* Lists everything that behaves differently on the destination, with the topics that it concerns.
+ */
+void mirror_command_print_differences(const struct mirror_command *c);
 /* Returns the first of the command's names and patterns that matches no topic, or NULL. */
 const char *mirror_command_find_unmatched(const struct mirror_command *c);
 /* Returns how long a command waits for a cluster that makes no progress. */

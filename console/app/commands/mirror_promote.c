@@ -2,7 +2,8 @@
  *
  * Happy path: two samples show that the source stands still. The command then acts as a mirror
  * itself, which is safe beside a running one, until a sample has been applied and the next one has
- * seen no change. It promotes the topics, and takes a last sample.
+ * seen no change. If the comparison (console/mirror/comparison.h) then finds nothing missing, it
+ * lists the differences, promotes the topics, and takes a last sample.
  *
  * Failure modes: nothing can stop a producer on the source, which the mirror only reads. Activity
  * before the promotion ends the command without one; activity during it is reported. */
@@ -136,6 +137,21 @@ static int check_earlier_promotions(struct promotion *p)
     return RUN_ACTION_DONE;
 }
 
+/* Refuses if the comparison has a finding of the kind `least`, or a more severe one. */
+static int check_findings(struct promotion *p, enum mirror_finding_kind least)
+{
+    if (!mirror_command_await_comparison(&p->command, &p->text)) {
+        return RUN_ACTION_UNKNOWN;
+    }
+    FOR_EACH_ITEM(topic, p->command.status.topics) {
+        if (topic->findings.count > 0 && topic->findings.items->kind >= least) {
+            return ERR_FAIL(&p->text, RUN_ACTION_FAILED, "topic %.100s: %.400s", topic->name,
+                            topic->findings.items->text);
+        }
+    }
+    return check_topics(p);
+}
+
 static int prepare(struct promotion *p)
 {
     const struct options *o = p->command.options;
@@ -156,7 +172,13 @@ static int prepare(struct promotion *p)
     int status = await_sample(p);
     status = status == RUN_ACTION_DONE ? await_sample(p) : status;
     status = status == RUN_ACTION_DONE ? check_earlier_promotions(p) : status;
-    return status == RUN_ACTION_DONE && !o->dry_run ? await_last_records(p) : status;
+    /* The command itself copies the last records and the groups' offsets. */
+    status = status == RUN_ACTION_DONE ? check_findings(p, MIRROR_FINDING_KEEPS_LESS) : status;
+    if (status != RUN_ACTION_DONE || o->dry_run) {
+        return status;
+    }
+    status = await_last_records(p);
+    return status == RUN_ACTION_DONE ? check_findings(p, MIRROR_FINDING_RECORDS_PENDING) : status;
 }
 
 static void describe_success(struct promotion *p, int count, int earlier_count,
@@ -194,6 +216,7 @@ static int promote(struct promotion *p)
     int count = c->status.topics.count - earlier_count;
     int64_t remaining = count_remaining(&c->status);
     struct mirror_sample sample = c->status.sample;
+    mirror_command_print_differences(c);
     int status =
         action_steps_run(c->options, &(struct action_step){&action_mirror_promote,
                                                            .words = {(const char *)names.data}});

@@ -7,23 +7,41 @@
 
 enum { CHECK_INTERVAL_MS = 1000 };
 
-static int print_preview(const struct mirror_command *c)
+static const char *describe_plan(const struct mirror_topic_status *topic, char out[TEXT_MAX])
+{
+    if (topic->problem[0] != '\0') {
+        return text_format(out, "cannot be mirrored: %s", topic->problem);
+    }
+    if (topic->state == MIRROR_TOPIC_PROMOTED) {
+        return "has been promoted, and is not copied";
+    }
+    if (topic->state == MIRROR_TOPIC_NEW) {
+        return text_format(out, "would be created with %d partition%s and %d replica%s",
+                           QUANTITY(topic->partition_count), QUANTITY(topic->replica_count));
+    }
+    const struct mirror_finding *worst = topic->findings.count > 0 ? topic->findings.items : NULL;
+    return worst != NULL && mirror_finding_is_incident(worst)
+               ? text_format(out, "would be continued, but is incomplete: %s", worst->text)
+               : "is a mirror topic, and would be continued";
+}
+
+static int print_preview(struct mirror_command *c)
 {
     FILE *to = action_steps_output(c->options);
+    struct err_text text;
     int count = 0;
     int refused = 0;
+    if (!mirror_command_await_comparison(c, &text)) {
+        return action_steps_finish(c->options, RUN_ACTION_UNKNOWN, text.text);
+    }
     FOR_EACH_ITEM(topic, c->status.topics) {
-        const char *plan =
-            topic->problem[0] != '\0' ? TEXT_FORMAT("cannot be mirrored: %s", topic->problem)
-            : topic->state == MIRROR_TOPIC_PROMOTED ? "has been promoted, and is not copied"
-            : topic->state == MIRROR_TOPIC_NEW ? TEXT_FORMAT("would be created with %d partition%s",
-                                                             QUANTITY(topic->partition_count))
-                                               : "is a mirror topic, and would be continued";
-        fprintf(to, "%s %s%s%s\n", TEXT_SAFE(topic->name), TEXT_SAFE(plan),
-                topic->notice[0] != '\0' ? "; " : "", TEXT_SAFE(topic->notice));
+        fprintf(to, "%s %s%s%s\n", TEXT_SAFE(topic->name),
+                TEXT_SAFE(describe_plan(topic, TEXT_BUFFER)), topic->notice[0] != '\0' ? "; " : "",
+                TEXT_SAFE(topic->notice));
         refused += topic->problem[0] != '\0';
         count += topic->problem[0] == '\0' && topic->state != MIRROR_TOPIC_PROMOTED;
     }
+    mirror_command_print_differences(c);
     return refused > 0
                ? action_steps_finish(
                      c->options, RUN_ACTION_FAILED,

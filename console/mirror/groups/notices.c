@@ -2,8 +2,6 @@
 #include "console/base/clock.h"
 #include "console/mirror/groups/groups_internal.h"
 
-enum { FAILURE_REPORT_MS = 30000 };
-
 /* Stands for the time of offsets that the destination is not known to have. */
 static constexpr int64_t NEVER_MS = INT64_MIN;
 
@@ -87,46 +85,6 @@ const char *groups_describe_hold(const char *subject, const struct partition *ho
     return out;
 }
 
-static enum hold_severity judge_hold(const struct mirror *m, const struct sampled_group *group)
-{
-    return group->holder == NULL
-               ? HOLD_USUAL
-               : sample_rules_judge_hold(groups_find_hold_cause(group->holder),
-                                         groups_find_age_ms(m, group), group->has_stored_copy);
-}
-
-/* Describes the worst wait, unless it is HOLD_USUAL. */
-static enum hold_severity describe_worst_hold(const struct mirror *m, char out[TEXT_MAX])
-{
-    const struct sampled_group *worst = NULL;
-    enum hold_severity severity = HOLD_USUAL;
-    HASH_FOREACH(group, m->sampler->groups) {
-        if (judge_hold(m, group) > severity) {
-            severity = judge_hold(m, group);
-            worst = group;
-        }
-    }
-    if (worst == NULL) {
-        return HOLD_USUAL;
-    }
-    int others = -1;
-    HASH_FOREACH(group, m->sampler->groups) {
-        others += group->holder == worst->holder;
-    }
-    (void)groups_describe_hold(others > 0
-                                   ? TEXT_FORMAT("group %.60s and %d more", worst->name, others)
-                                   : TEXT_FORMAT("group %.60s", worst->name),
-                               worst->holder, out);
-    return severity;
-}
-
-static void set_and_log(struct mirror *m, char **slot, const char *text)
-{
-    if (mirror_set_text(slot, text)) {
-        mirror_log(m, true, "%s", *slot);
-    }
-}
-
 static void end_notices_of_own_offsets(struct mirror *m)
 {
     HASH_FOREACH(t, m->topics) {
@@ -143,26 +101,13 @@ static void end_notices_of_own_offsets(struct mirror *m)
 enum step_result groups_update_notices(struct mirror *m)
 {
     struct sampler *s = m->sampler;
-    char hold[TEXT_MAX] = "";
-    char denial[TEXT_MAX] = "";
-    enum hold_severity severity = describe_worst_hold(m, hold);
-    HASH_FOREACH(group, s->groups) {
-        if (group->read == READ_DENIED) {
-            text_format(denial, "group %s: %s", group->name, group->problem);
-        }
-    }
     if (s->failure[0] == '\0' || s->failing_since_ms == 0) {
         s->failing_since_ms = s->failure[0] != '\0' ? s->began_ms : 0;
     }
-    if (s->failing_since_ms != 0 && mirror_now_ms(m) - s->failing_since_ms >= FAILURE_REPORT_MS) {
-        set_and_log(m, &m->offset_failure, s->failure);
-    } else {
-        set_and_log(m, &m->offset_failure, severity == HOLD_FAILURE ? hold : NULL);
-    }
-    if (severity == HOLD_NOTICE) {
-        set_and_log(m, &m->offset_notice, hold);
-    } else {
-        (void)mirror_set_text(&m->offset_notice, denial);
+    bool is_lasting = s->failing_since_ms != 0 &&
+                      mirror_now_ms(m) - s->failing_since_ms >= MIRROR_LASTING_FAILURE_MS;
+    if (mirror_set_text(&m->offset_failure, is_lasting ? s->failure : NULL)) {
+        mirror_log(m, true, "%s", m->offset_failure);
     }
     end_notices_of_own_offsets(m);
     return STEP_NEXT;

@@ -1,7 +1,5 @@
 #include "console/mirror/groups/sample_rules.h"
 
-enum { STOPPED_FAILURE_MS = 30000, WAIT_NOTICE_MS = 60000, WAIT_FAILURE_MS = 300000 };
-
 bool sample_rules_take_end(struct sample_progress *progress, uint64_t sample, int64_t end)
 {
     ASSERT(progress->first_sample != 0 && progress->reached_sample <= progress->target_sample &&
@@ -31,18 +29,6 @@ bool sample_rules_is_due(struct reading_facts facts)
     }
     return facts.is_cheap || facts.is_active || facts.changed_ms < SAMPLE_BUSY_MS ||
            facts.asked_ms >= SAMPLE_IDLE_MS;
-}
-
-enum hold_severity sample_rules_judge_hold(enum hold_cause cause, int64_t age_ms, bool has_copy)
-{
-    if (cause == HOLD_STOPPED) {
-        return age_ms >= STOPPED_FAILURE_MS ? HOLD_FAILURE : HOLD_USUAL;
-    }
-    /* The first copy of a whole cluster can take days, and its state says so. */
-    if (age_ms >= WAIT_FAILURE_MS && (has_copy || cause != HOLD_FIRST_COPY)) {
-        return HOLD_FAILURE;
-    }
-    return age_ms >= WAIT_NOTICE_MS ? HOLD_NOTICE : HOLD_USUAL;
 }
 
 /* Kafka Streams commits offset 80 in a transaction, and deletes the records below it. Until the

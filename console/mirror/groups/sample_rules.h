@@ -38,19 +38,6 @@ enum {
 /* Returns true if this sample asks the source for the group's offsets. */
 bool sample_rules_is_due(struct reading_facts facts);
 
-enum hold_cause {
-    HOLD_LAG,
-    HOLD_FIRST_COPY,
-    HOLD_TRANSACTION,
-    HOLD_STOPPED /* Only an operator can end it. */
-};
-
-enum hold_severity { HOLD_USUAL, HOLD_NOTICE, HOLD_FAILURE };
-
-/* Judges a group that has waited for `age_ms`. `has_copy` is true if the destination has earlier
- * offsets of it, with which a failover would look safe. */
-enum hold_severity sample_rules_judge_hold(enum hold_cause cause, int64_t age_ms, bool has_copy);
-
 /* Returns the offset below which a group needs no record of a repartition topic on the destination.
  * `copied_offset` is its offset there, or -1. `is_current` is true if the source has no other. */
 int64_t sample_rules_trim_limit(const char *group, const char *topic, int64_t copied_offset,

@@ -42,6 +42,7 @@ DEFINE_TEST(is_under_min_isr, model_partition, p, model_partition_fault(p) == MO
 DEFINE_TEST(is_mirror_silent, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_SILENT));
 DEFINE_TEST(is_mirror_stopped, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_STOPPED));
 DEFINE_TEST(is_mirror_retrying, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_RETRYING));
+DEFINE_TEST(is_mirror_incomplete, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_INCOMPLETE));
 DEFINE_TEST(is_mirror_behind, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_BEHIND));
 DEFINE_TEST(has_mirror_notice, model_topic, t,
             t->mirror != NULL && t->mirror->text != NULL && !mirrors_has_problem(t));
@@ -1269,6 +1270,19 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .runbook = "`barnabas mirror list` shows the error, such as an unreachable source or a "
                 "missing right. The mirror continues by itself when the cause is gone. If the "
                 "source is lost, see [Mirrors](monitoring.md#mirrors)."}},
+    [MODEL_REASON_MIRROR_INCOMPLETE] = {
+        .key = "mirror_incomplete", .severity = MODEL_HEALTH_WARNING,
+        .what = "mirror topics incomplete",
+        .cause = "the copy lacks records or groups' offsets, or keeps less than its source",
+        .advice = "for the remedy, see: barnabas mirror list",
+        .view = "topics", .name = "incomplete mirror",
+        .of_topic = is_mirror_incomplete, .describe = mirror_describe_cause,
+        .alerts[0] = {.name = "BarnabasMirrorIncomplete", .duration = "1m",
+            .expr = MIRROR_TOPICS("incomplete"),
+            .summary = "{{ $value }} mirror topic(s) lack something that their source has.",
+            .runbook = "New records still arrive, but after a failover the applications would miss "
+                "older records or their groups' offsets. `barnabas mirror list` says what is "
+                "missing, and how to get it. See [Mirrors](monitoring.md#mirrors)."}},
     [MODEL_REASON_MIRROR_BEHIND] = {
         .key = "mirror_behind", .severity = MODEL_HEALTH_WARNING,
         .what = "mirror topics behind",

@@ -18,6 +18,7 @@ static enum model_reason_id reason_of(const struct topic_mirror *mirror)
 {
     static const enum model_reason_id problems[MIRROR_STATUS_COUNT] = {
         [MIRROR_STATUS_BEHIND] = MODEL_REASON_MIRROR_BEHIND,
+        [MIRROR_STATUS_INCOMPLETE] = MODEL_REASON_MIRROR_INCOMPLETE,
         [MIRROR_STATUS_RETRYING] = MODEL_REASON_MIRROR_RETRYING,
         [MIRROR_STATUS_STOPPED] = MODEL_REASON_MIRROR_STOPPED,
         [MIRROR_STATUS_SILENT] = MODEL_REASON_MIRROR_SILENT};
@@ -62,7 +63,7 @@ static void add_text(const struct model_topic *t, struct model_cause *cause)
     const char *text = t->mirror->text;
     if (reports_other_failure(t->mirror)) {
         text += strlen(MIRROR_REPORT_ELSEWHERE);
-    } else if (mirrors_has_problem(t)) {
+    } else if (mirrors_has_problem(t) && !mirrors_has_status(t, MIRROR_STATUS_INCOMPLETE)) {
         text_add(cause->symptoms, "%s-%d: ", t->name, (int)t->mirror->text_partition);
         cause_add_partition(cause, t->name, t->mirror->text_partition);
     } else {
@@ -76,6 +77,7 @@ void mirror_describe_cause(const struct model *m, struct model_cause *cause)
 {
     static const char *const predicates[MIRROR_STATUS_COUNT] = {
         [MIRROR_STATUS_BEHIND] = "is behind",
+        [MIRROR_STATUS_INCOMPLETE] = "is incomplete",
         [MIRROR_STATUS_RETRYING] = "keeps failing",
         [MIRROR_STATUS_STOPPED] = "has stopped",
         [MIRROR_STATUS_SILENT] = "is silent"};
@@ -99,10 +101,11 @@ void mirror_describe_cause(const struct model *m, struct model_cause *cause)
         add_text(all.worst, cause);
     }
     /* A topic without lag also carries the failures of other topics and of the groups' offsets. Its
-     * lag then says nothing about the loss. */
+     * lag then says nothing about the loss, and neither does that of an incomplete copy. */
     bool is_carrier = worst->status == MIRROR_STATUS_RETRYING && model_known(all.lag_ms) &&
                       all.lag_ms < 2 * MIRROR_REPORT_INTERVAL_MS;
-    if (mirrors_has_problem(all.worst) && !is_carrier) {
+    if (mirrors_has_problem(all.worst) && !is_carrier &&
+        worst->status != MIRROR_STATUS_INCOMPLETE) {
         text_add(cause->symptoms, "%sa failover would lose %s of records",
                  cause->symptoms[0] != '\0' ? "; " : "",
                  model_known(all.lag_ms) ? TEXT_FORMAT("up to %s", TEXT_AGE(all.lag_ms))

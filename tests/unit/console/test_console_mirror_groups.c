@@ -69,25 +69,6 @@ static void only_idle_groups_that_cost_a_request_are_skipped(UNUSED void **state
     assert_true(sample_rules_is_due(unlisted));
 }
 
-static void a_wait_is_judged_by_its_cause_and_its_age(UNUSED void **state)
-{
-    static const struct {
-        enum hold_cause cause;
-        int age_s;
-        bool has_copy;
-        enum hold_severity expected;
-    } cases[] = {
-        {HOLD_STOPPED, 29, true, HOLD_USUAL},         {HOLD_STOPPED, 30, false, HOLD_FAILURE},
-        {HOLD_TRANSACTION, 59, true, HOLD_USUAL},     {HOLD_TRANSACTION, 60, true, HOLD_NOTICE},
-        {HOLD_LAG, 299, true, HOLD_NOTICE},           {HOLD_LAG, 300, false, HOLD_FAILURE},
-        {HOLD_FIRST_COPY, 86400, false, HOLD_NOTICE}, {HOLD_FIRST_COPY, 300, true, HOLD_FAILURE},
-    };
-    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
-        assert_int_equal(sample_rules_judge_hold(c->cause, c->age_s * INT64_C(1000), c->has_copy),
-                         c->expected);
-    }
-}
-
 static void only_a_group_that_may_need_records_limits_a_trim(UNUSED void **state)
 {
     const char *topic = "app-counts-repartition";
@@ -209,7 +190,6 @@ TEST_MAIN()
         cmocka_unit_test(a_copy_that_is_always_behind_still_reaches_samples),
         cmocka_unit_test(an_end_that_has_not_risen_serves_the_later_sample),
         cmocka_unit_test(only_idle_groups_that_cost_a_request_are_skipped),
-        cmocka_unit_test(a_wait_is_judged_by_its_cause_and_its_age),
         cmocka_unit_test(only_a_group_that_may_need_records_limits_a_trim),
         cmocka_unit_test(offsets_are_equal_only_with_their_metadata),
         cmocka_unit_test(acls_tell_what_an_application_may_write),

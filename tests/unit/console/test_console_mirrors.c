@@ -113,6 +113,11 @@ static void test_each_problem_is_one_line(UNUSED void **state)
            (summary){.status = MIRROR_STATUS_RETRYING,
                      .text = wire_str("elsewhere: topic a.b is not mirrored: it collides")},
            MODEL_HEALTH_WARNING, "a mirror keeps failing: topic a.b is not mirrored: it collides");
+    expect(1,
+           (summary){.status = MIRROR_STATUS_INCOMPLETE,
+                     .text = wire_str("partition 2 lacks the offsets 0 to 9; delete the topic")},
+           MODEL_HEALTH_WARNING,
+           "the mirror of t000 is incomplete: t000: partition 2 lacks the offsets 0 to 9");
 }
 
 static void test_a_summary_is_untrusted(UNUSED void **state)

@@ -41,6 +41,10 @@ struct partition_ends {
     int64_t copied_end; /* The same according to the mirror's last report. */
     int64_t source_end;
     int64_t seen_age_ms; /* The time since the mirror saw source_end. */
+    /* The copy has deleted these offsets, which the source still had. Both are 0 if there are none.
+     */
+    int64_t missing_from;
+    int64_t missing_to;
 };
 
 struct partition_state {
@@ -57,6 +61,8 @@ struct topic_state {
     const char *source; /* NULL if no broker lists the setting. */
     bool has_report;
     int64_t offsets_time_ms; /* The oldest of its reports' offsets_time_ms. */
+    bool is_incomplete;
+    const char *differences; /* NULL if there are none. */
     struct partition_state *partitions;
     int partition_count;
 };
@@ -180,6 +186,12 @@ static void read_reports(struct action_query *q, const void *response, UNUSED vo
             t->offsets_time_ms = t->has_report ? MIN(t->offsets_time_ms, report.offsets_time_ms)
                                                : report.offsets_time_ms;
             t->has_report = true;
+            t->is_incomplete |= report.state == MIRROR_INCOMPLETE;
+            if (report.differences[0] != '\0') {
+                t->differences = arena_strdup(&q->arena, report.differences);
+            }
+            p->ends.missing_from = report.missing_from;
+            p->ends.missing_to = report.missing_to;
             p->ends.copied_end = report.copied_end >= 0 ? report.copied_end : MODEL_UNKNOWN;
             p->ends.source_end = report.source_end >= 0 ? report.source_end : MODEL_UNKNOWN;
             /* OffsetFetch gives no commit time, so this compares the mirror's clock with ours. */
@@ -247,7 +259,7 @@ static struct survey *select_topics(struct arena *arena, const struct selection 
         for (int i = 0; i < t->partition_count; i++) {
             t->partitions[i] = (struct partition_state){
                 find_available_leader(m, model_find_partition(m, t->name, i)),
-                .ends = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN}};
+                .ends = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, 0, 0}};
         }
     }
     ARRAY_SORT(survey->items, survey->count, by_name);
@@ -337,8 +349,37 @@ static void describe_offsets(struct action_plan *plan, const struct survey *surv
     } else if (survey->time_ms - oldest->offsets_time_ms < RECENT_MS) {
         PLAN_DETAIL(plan, "offsets", "they were read from the source within the last minute");
     } else {
-        PLAN_DETAIL(plan, "offsets", "they were read from the source at %s",
-                    time_format_local(oldest->offsets_time_ms, TEXT_BUFFER));
+        PLAN_DETAIL(plan, "offsets", "the oldest, in %s, were read from the source at %s",
+                    oldest->name, time_format_local(oldest->offsets_time_ms, TEXT_BUFFER));
+    }
+}
+
+/* A promotion prints its own comparison. A failover has only the mirror's last one. */
+static void describe_comparison(struct action_plan *plan, const struct survey *survey)
+{
+    enum { LINES_MAX = 3 };
+    int incomplete = 0;
+    int different = 0;
+    FOR_EACH_ITEM(t, *survey) {
+        /* The report's text may have an age, and so change before the plan is executed. */
+        if (t->source != NULL && t->is_incomplete && incomplete++ < LINES_MAX) {
+            PLAN_DETAIL(plan, "incomplete",
+                        "%s lacks older records or offsets, or keeps less than its source; see "
+                        "`barnabas mirror list`",
+                        t->name);
+        }
+    }
+    if (incomplete > LINES_MAX) {
+        PLAN_DETAIL(plan, "incomplete", "and %d more", incomplete - LINES_MAX);
+    }
+    FOR_EACH_ITEM(t, *survey) {
+        if (t->source != NULL && t->differences != NULL && different++ < LINES_MAX) {
+            PLAN_DETAIL(plan, "differs", "%s: %s", t->name, TEXT_SAFE(t->differences));
+        }
+    }
+    if (different > LINES_MAX) {
+        PLAN_DETAIL(plan, "differs", "and %d more; preview fewer topics to see them",
+                    different - LINES_MAX);
     }
 }
 
@@ -353,6 +394,7 @@ static void describe_effects(struct action_plan *plan, const struct action_spec 
     PLAN_DETAIL(plan, "groups",
                 "they resume at the last offsets that were copied, so they may repeat records");
     describe_offsets(plan, spec->queried);
+    describe_comparison(plan, spec->queried);
     PLAN_DETAIL(plan, "warning",
                 "transactions may be partial, because each partition is copied by itself");
     PLAN_ALLOW(plan, "Records that the mirror has not copied stay only on the source. If the "
@@ -433,6 +475,10 @@ static void format_failover_row(const struct action_row *row, char out[TEXT_MAX]
     if (has_grown(row)) {
         text_add(out, " (%" PRId64 " before the failover)", data->earlier_end);
     }
+    if (data->ends.missing_from < data->ends.missing_to) {
+        text_add(out, "; lacks %" PRId64 " to %" PRId64, data->ends.missing_from,
+                 data->ends.missing_to - 1);
+    }
     /* If the mirror reported the source's end as 100 and then copied up to 120, 100 says nothing.
      */
     bool is_known =
@@ -458,10 +504,14 @@ static json_t *encode_number(int64_t number)
 static json_t *encode_row(const struct action_row *row)
 {
     const struct row_ends *data = ends_of(row);
-    return json_pack("{so so so so}", "end_offset", encode_number(first_missing_offset(row)),
+    bool lacks_start = data->ends.missing_from < data->ends.missing_to;
+    return json_pack("{so so so so so so}", "end_offset", encode_number(first_missing_offset(row)),
                      "earlier_end_offset", encode_number(data->earlier_end), "source_end_offset",
                      encode_number(data->ends.source_end), "source_end_age_ms",
-                     encode_number(data->ends.seen_age_ms));
+                     encode_number(data->ends.seen_age_ms), "missing_start_offset",
+                     encode_number(lacks_start ? data->ends.missing_from : MODEL_UNKNOWN),
+                     "missing_end_offset",
+                     encode_number(lacks_start ? data->ends.missing_to : MODEL_UNKNOWN));
 }
 
 static void format_kafka_command(const struct action *a, struct bytes *out)

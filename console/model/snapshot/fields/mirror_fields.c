@@ -41,7 +41,8 @@ struct field_table mirror_fields = TABLE(
         "The topic's id there; `null` if the source has no topic ids")},
     {DERIVED(get_state), OUTPUT("state", TEXT, "state",
         "The worst [state](../../broker/docs/monitoring.md#mirrors) of a partition: "
-        "`following`, `starting`, `first-copy`, `behind`, `retrying`, `stopped` or `silent`")},
+        "`following`, `starting`, `first-copy`, `behind`, `incomplete`, `retrying`, `stopped` or "
+        "`silent`")},
     {DERIVED(get_state_partitions),
         JSON("state_partitions", COUNT, "The partitions that are in this state")},
     {DERIVED(get_lag_records), OUTPUT("lag_records", COUNT, "lag",
