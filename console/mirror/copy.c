@@ -7,7 +7,7 @@
  * PHASE_LOCATING. The brokers refuse the appends that then no longer fit. */
 #include "common/wire/message_keys.h"
 #include "common/wire/messages/produce.h"
-#include "console/mirror/mirror_internal.h"
+#include "console/mirror/topic_changes.h"
 #include "console/mirror/translate.h"
 
 enum {
@@ -340,6 +340,9 @@ static void copy_records(struct call_set *appends, struct mirror *m, struct part
     if (translate_batches(in, p->position, &records, &t, &text) != ERR_NONE) {
         mirror_partition_stop(m, p, text.text);
     } else if (records.size > 0) {
+        if (!topic_changes_admit_records(m, p->topic, &records)) {
+            return;
+        }
         if (p->position < p->first_copy_end) {
             token_bucket_take(&m->first_copy_bytes, in->records.size);
         }

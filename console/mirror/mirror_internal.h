@@ -144,6 +144,7 @@ struct topic {
     const struct mirror_settings_comparison *comparison;
     struct arena comparison_arena;
     bool is_settled;          /* A pass has found out what the topic needs. */
+    int64_t old_records_ms;   /* When expired records last made it read the settings, or 0. */
     int64_t pass_ms;          /* When its last pass began. */
     int64_t failing_since_ms; /* Since when its passes have failed, or 0. */
     bool is_in_pass; /* The current pass of the topic job reads its settings. */

@@ -12,8 +12,13 @@
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "console/base/clock.h"
 
-enum { LASTING_FAILURE_MS = 15000 };
+enum {
+    LASTING_FAILURE_MS = 15000,
+    OLD_RECORDS_INTERVAL_MS = 15000, /* A stream of old records pauses at most this often. */
+    SETTINGS_DELAY_MS = 30000        /* A change reaches the copy within this time. */
+};
 
 /* One topic's changes in one pass. It lies in the job's arena. */
 struct update {
@@ -56,6 +61,38 @@ void topic_changes_forget(struct topic *t)
     t->comparison = NULL;
     t->awaits_settings = false;
     MEM_FREE_AND_NULL(t->held);
+}
+
+static bool begins_before(const struct bytes *records, int64_t time_ms)
+{
+    struct batch batch;
+    for (size_t at = 0; at < records->size; at += batch.size) {
+        enum err parsed = batch_parse_header(records->data + at, records->size - at, &batch, NULL);
+        ASSERT(parsed == ERR_NONE);
+        if (batch.records_count > 0 && !(batch.attributes & BATCH_CONTROL)) {
+            return batch.max_timestamp >= 0 && batch.max_timestamp < time_ms;
+        }
+    }
+    return false;
+}
+
+/* An operator lifts the source's retention of 7 days, and at once loads last year's records. They
+ * would reach the copy before the setting does, and its next retention check would delete them. */
+bool topic_changes_admit_records(struct mirror *m, struct topic *t, const struct bytes *records)
+{
+    int64_t now_ms = mirror_now_ms(m);
+    int64_t retention_ms = t->comparison != NULL ? t->comparison->copy_retention_ms : INT64_MAX;
+    bool may_wait =
+        t->problem == NULL && t->failing_since_ms == 0 &&
+        (t->old_records_ms == 0 || now_ms - t->old_records_ms >= OLD_RECORDS_INTERVAL_MS);
+    if (may_wait && retention_ms < INT64_MAX &&
+        begins_before(records,
+                      clock_ms() - retention_ms + MIN(retention_ms / 2, SETTINGS_DELAY_MS))) {
+        t->old_records_ms = now_ms;
+        t->awaits_settings = true;
+        mirror_refresh_topic(m, t);
+    }
+    return !t->awaits_settings;
 }
 
 static void store_comparison(const struct update *u)
@@ -372,7 +409,11 @@ static void finish_settings(struct mirror *m, struct update *u,
     }
     bool lacks_partitions =
         t->sides[DESTINATION].partition_count < t->sides[SOURCE].partition_count;
-    t->awaits_settings = false;
+    /* This pass may have read the source's settings before the old records were written. */
+    t->awaits_settings = t->pass_ms < t->old_records_ms;
+    if (t->awaits_settings) {
+        mirror_refresh_topic(m, t);
+    }
     t->matches_source = !lacks_partitions;
     if (!lacks_partitions) {
         end_update(m, u, NULL);
@@ -425,7 +466,7 @@ static void change_settings(struct mirror *m, struct update *u)
     }
     /* After an outage, the source may have gone from compact to delete, and have many values for
      * each key. The copy must stop compacting before they arrive. */
-    t->awaits_settings = plan.keeps_less && u->refused.count == 0;
+    t->awaits_settings |= plan.keeps_less && u->refused.count == 0;
     t->matches_source = false;
     if (!m->may_write) {
         assume_changes(m, u, &plan.changes);

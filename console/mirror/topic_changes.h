@@ -10,5 +10,8 @@ void topic_changes_start(struct mirror *m, struct topic *t);
 void topic_changes_set_problem(struct mirror *m, struct topic *t, const char *problem);
 /* Notes a failure that may pass by itself. It becomes the topic's problem if it lasts. */
 void topic_changes_note_failure(struct mirror *m, struct topic *t, const char *failure);
+/* Returns false if `records`, which are translated batches, must be fetched again later because the
+ * topic's settings may be about to change. */
+bool topic_changes_admit_records(struct mirror *m, struct topic *t, const struct bytes *records);
 /* Frees the topic's comparison, and what else follows from its settings. */
 void topic_changes_forget(struct topic *t);

@@ -1,5 +1,6 @@
 """A mirror topic keeps what its source keeps, and applications meet the source's rules afterwards."""
 
+import re
 import time
 
 import pytest
@@ -66,7 +67,7 @@ def test_a_held_policy_removes_only_what_both_policies_would(pair):
         write_old_records(pair.source, 'held.delete', [b'same'] * 5)
     mirror = pair.run('held.*')
     pair.wait_for_records(mirror, 'held.delete')
-    pair.wait_for_setting(mirror, 'held.delete', 'cleanup.policy', '')
+    assert pair.destination.topic_settings('held.delete')['cleanup.policy'] == ''
     wait_for_retention(pair.destination, 'witness.held')
     for topic in 'held.compact', 'held.delete':
         pair.wait_for_report(mirror, topic, 'following', f'barnabas topic alter {topic} cleanup.policy={topic[5:]}')
@@ -80,6 +81,37 @@ def test_a_held_policy_removes_only_what_both_policies_would(pair):
 
 
 @slow
+def test_old_records_do_not_overtake_a_longer_retention(pair):
+    pair.source.create('backfilled', settings={'retention.ms': str(HOUR_MS)})
+    mirror = pair.run('backfilled')
+    mirror.wait_log('up to date')
+    pair.source.alter('backfilled', {'retention.ms': '-1'})
+    wait_for('the new retention', lambda: pair.source.topic_settings('backfilled')['retention.ms'] == '-1')
+    write_old_records(pair.source, 'backfilled', [b'a', b'b'])
+    pair.wait_for_records(mirror, 'backfilled')
+    wait_for_retention(pair.destination, 'witness.backfilled')
+    pair.assert_equal('backfilled', 2)
+
+
+@slow
+def test_a_promotion_applies_the_sources_last_settings_except_the_chosen_ones(pair):
+    pair.source.create('final')
+    pair.source.write('final', 10)
+    mirror = pair.run('final', '--config', 'retention.ms=1h')
+    pair.wait_for_report(mirror, 'final', 'following')
+    mirror.stop()
+    pair.source.alter('final', {'max.message.bytes': '3000000', 'cleanup.policy': 'compact'})
+    for options in ['--dry-run'], []:
+        assert re.search(r'retention\.ms\D*3600000\D+604800000', pair.promote('final', *options))
+    settings = pair.destination.topic_settings('final')
+    assert [settings[name] for name in ('retention.ms', 'max.message.bytes', 'cleanup.policy')] == [
+        '3600000',
+        '3000000',
+        '',
+    ]
+
+
+@slow
 def test_a_refused_retention_is_an_incident_and_costs_no_record(pair):
     topics = 'refused.retention', 'refused.both', 'refused.size'
     mirror = pair.start_copy(*topics, settings={'retention.ms': str(HOUR_MS)})
@@ -88,9 +120,7 @@ def test_a_refused_retention_is_an_incident_and_costs_no_record(pair):
     pair.destination.command('policy', 'alter', 'refused.size', 'max.message.bytes=..2000000')
     for topic in topics:
         pair.source.alter(topic, {'retention.ms': str(9 * HOUR_MS), 'max.message.bytes': '3000000'})
-    mirror.wait_log(
-        'refused.retention is not mirrored completely: .*cleanup turned off.*retention.ms=32400000: POLICY'
-    )
+    mirror.wait_log('refused.retention is not mirrored completely: .*cleanup turned off.*retention.ms=32400000: POLICY')
     mirror.wait_log(
         'refused.both is not mirrored completely: the copy removes records that the source keeps.*retention.ms=32400000'
     )
