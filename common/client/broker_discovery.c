@@ -311,10 +311,34 @@ static struct cluster_link *resolve_broker(struct pending_request *pending, int3
     return NULL;
 }
 
+/* Source: the calls of Kafka's admin client that use its ControllerNodeProvider. */
+static bool needs_controller(const struct pending_request *pending)
+{
+    static const int16_t keys[] = {WIRE_CREATE_TOPICS,
+                                   WIRE_DELETE_TOPICS,
+                                   WIRE_CREATE_PARTITIONS,
+                                   WIRE_ELECT_LEADERS,
+                                   WIRE_ALTER_PARTITION_REASSIGNMENTS,
+                                   WIRE_LIST_PARTITION_REASSIGNMENTS,
+                                   WIRE_ALTER_USER_SCRAM_CREDENTIALS,
+                                   WIRE_UPDATE_FEATURES};
+    return pending->cluster->lacks_forwarding &&
+           ARRAY_CONTAINS(keys, ARRAY_LENGTH(keys), pending->request.api_key);
+}
+
 struct cluster_link *discovery_resolve(struct pending_request *pending, int64_t now_ms)
 {
     struct cluster *c = pending->cluster;
     pending->needs_metadata = false;
+    /* The controller may have moved since the last request, so each one looks it up. */
+    if (needs_controller(pending) && c->lookups == pending->lookups_seen) {
+        pending->needs_metadata = c->needs_metadata = true;
+        return NULL;
+    }
+    if (needs_controller(pending) && discovery_find_broker(c, c->controller_id) >= 0) {
+        pending->kind = CLUSTER_BROKER;
+        pending->broker_id = c->controller_id;
+    }
     if (pending->kind == CLUSTER_ANY) {
         struct cluster_link *link = links_choose_any(c);
         c->needs_any_broker = c->needs_any_broker || link == NULL;

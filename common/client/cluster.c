@@ -241,6 +241,24 @@ static void pending_expire(struct pending_request *pending)
     pending_fail(pending, ERR_TIMEOUT, 0, why.text);
 }
 
+/* The lookup of a request's target may be waiting behind a throttle. */
+static void postpone_waiting(struct cluster *c, int64_t now_ms)
+{
+    int64_t until_ms = cluster_throttled_until(c);
+    if (until_ms <= now_ms) {
+        return;
+    }
+    LIST_FOREACH_ENTRY(pending, &c->waiting, struct pending_request, node) {
+        int64_t start_ms = MIN(until_ms, pending->created_ms + CLIENT_MAX_THROTTLE_MS);
+        if (pending->link == NULL || pending->link->state == LINK_READY) {
+            pending->deadline_ms =
+                MAX(pending->deadline_ms, start_ms + pending->request.timeout_ms);
+            heap_remove(&c->due, &pending->due);
+            heap_push(&c->due, &pending->due, pending->deadline_ms);
+        }
+    }
+}
+
 static void process_waiting(struct cluster *c, int64_t now_ms)
 {
     c->needs_any_broker = false;
@@ -274,6 +292,7 @@ void cluster_tick(struct cluster *c, int64_t now_ms)
         pending_expire(CONTAINER_OF(first, struct pending_request, due));
     }
     process_waiting(c, now_ms);
+    postpone_waiting(c, now_ms);
     complete_failed(c);
 }
 
@@ -344,6 +363,17 @@ int64_t cluster_newest_metadata_offset(const struct cluster *c)
                      : newest;
     }
     return newest;
+}
+
+int64_t cluster_throttled_until(const struct cluster *c)
+{
+    int64_t until_ms = INT64_MIN;
+    LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
+        if (link->conn != NULL) {
+            until_ms = MAX(until_ms, client_conn_throttled_until(link->conn));
+        }
+    }
+    return until_ms;
 }
 
 bool cluster_unreachable(const struct cluster *c, struct err_text *text)

@@ -65,6 +65,7 @@ struct cluster_options {
     bool prefers_newest_metadata;
     /* A request for a broker is sent only if its address leads to that broker (KIP-1242). */
     bool verifies_brokers;
+    bool waits_out_throttles; /* See client_conn_wait_out_throttles(). */
 };
 /* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
  * SASL. */
@@ -79,6 +80,8 @@ enum err cluster_new(const char *bootstrap, const struct cluster_options *option
 /* Closes every connection and discards pending requests without calling `done`. */
 void cluster_free(struct cluster *c);
 
+/* Whatever its target, a request that only the controller serves goes there if the brokers do not
+ * forward it, as in a cluster with ZooKeeper. */
 enum cluster_target_kind {
     CLUSTER_ANY,    /* the connected broker with the fewest in-flight requests */
     CLUSTER_BROKER, /* the broker with ID `broker_id` */
@@ -158,6 +161,8 @@ const struct client_conn *cluster_conn(const struct cluster *c, int32_t broker_i
 enum err cluster_connect_error(const struct cluster *c, int32_t broker_id, struct err_text *text);
 /* Returns the highest metadata offset that a connected node has reported, or -1. */
 int64_t cluster_newest_metadata_offset(const struct cluster *c);
+/* Returns the latest client_conn_throttled_until() of the open connections. */
+int64_t cluster_throttled_until(const struct cluster *c);
 /* True if every bootstrap server and known broker has failed since the last successful connection.
  * `text` receives each address with its error. */
 bool cluster_unreachable(const struct cluster *c, struct err_text *text);

@@ -108,6 +108,7 @@ struct cluster {
     bool unreachable;
     int64_t next_attempt_ms; /* when another address is tried, if none has connected by then */
     bool at_controllers;
+    bool lacks_forwarding; /* The brokers do not forward requests to the controller (KIP-590). */
 
     /* The broker table, sorted by ID. node_links[i] is the connection to nodes[i]. */
     struct cluster_node *nodes;

@@ -16,6 +16,7 @@
 #include "common/client/handshake.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/produce.h"
+#include "common/wire/reflection.h"
 
 /* A link may become this many times slower from one request to the next. */
 enum { SEND_RATE_MARGIN = 8 };
@@ -53,6 +54,7 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
     list_init(&c->acks_zero_calls);
     list_init(&c->pending_calls);
     c->last_receive_ms = INT64_MIN;
+    c->throttled_until_ms = INT64_MIN;
     c->send_rate = CLIENT_MIN_SEND_RATE;
     c->session_end_ms = INT64_MAX;
     c->sasl_poll_ms = INT64_MAX;
@@ -67,6 +69,16 @@ void client_conn_set_sasl(struct client_conn *c, const char *host, client_sasl_c
     c->sasl_ctx = ctx;
     c->sasl_host = mem_strdup(host);
     c->auth_satisfied = true;
+}
+
+void client_conn_wait_out_throttles(struct client_conn *c)
+{
+    c->waits_out_throttles = true;
+}
+
+int64_t client_conn_throttled_until(const struct client_conn *c)
+{
+    return c->throttled_until_ms;
 }
 
 void client_conn_start(struct client_conn *c, int64_t now_ms, int64_t timeout_ms)
@@ -246,7 +258,7 @@ void client_conn_send_pending(struct client_conn *c)
 /* The broker responds in order, so the timeout starts after that of the requests in flight. */
 static void reauthenticate(struct client_conn *c, int64_t now_ms)
 {
-    int64_t start_ms = now_ms;
+    int64_t start_ms = MAX(now_ms, c->throttled_until_ms);
     LIST_FOREACH_ENTRY(call, &c->calls, struct call, node) {
         start_ms = MAX(start_ms, call->due.key);
     }
@@ -321,13 +333,50 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
                                 .api = wire_api_of(request->api_key), .version = version);
     const void *body =
         request->build_body != NULL ? request->build_body(request->ctx, version) : request->body;
-    enum err e = client_call_send(c, call, body, now_ms + request->timeout_ms, now_ms);
+    int64_t deadline_ms = MAX(now_ms, c->throttled_until_ms) + request->timeout_ms;
+    enum err e = client_call_send(c, call, body, deadline_ms, now_ms);
     if (e != ERR_NONE) {
         err_set(text, "%s: %s version %d cannot encode this request: %s", c->peer, call->api->name,
                 version, err_name(e));
         mem_free(call);
     }
     return e;
+}
+
+static void postpone_list(struct client_conn *c, struct list *calls, int64_t delay_ms)
+{
+    LIST_FOREACH_ENTRY(call, calls, struct call, node) {
+        if (heap_node_linked(&call->due)) {
+            int64_t deadline_ms = call->due.key + delay_ms;
+            heap_remove(&c->due, &call->due);
+            heap_push(&c->due, &call->due, deadline_ms);
+        }
+    }
+}
+
+/* Postpones every request, and a re-authentication. */
+static void postpone_calls(struct client_conn *c, int64_t delay_ms)
+{
+    postpone_list(c, &c->calls, delay_ms);
+    postpone_list(c, &c->pending_calls, delay_ms);
+    c->handshake_deadline_ms += delay_ms;
+}
+
+/* Starts the throttle that a response announces, if any. */
+static void start_throttle(struct client_conn *c, const struct call *call, const void *response)
+{
+    const int32_t *throttle_ms =
+        wire_value_field(wire_value_view(call->api->response, call->version, response),
+                         "throttle_time_ms")
+            .at;
+    if (throttle_ms == NULL || *throttle_ms <= 0) {
+        return;
+    }
+    int64_t until_ms = c->last_receive_ms + MIN(*throttle_ms, CLIENT_MAX_THROTTLE_MS);
+    if (until_ms > c->throttled_until_ms) {
+        postpone_calls(c, until_ms - MAX(c->last_receive_ms, c->throttled_until_ms));
+        c->throttled_until_ms = until_ms;
+    }
 }
 
 /* A decoded response can be many times the size of its frame. Record bytes are not copied. */
@@ -344,9 +393,15 @@ static enum err handle_response(struct client_conn *c, struct call *call, struct
         response = arena_alloc(&arena, wire_message_size(message));
         e = wire_decode_within(message, call->version, in, response, &arena, DECODED_MAX_BYTES);
     }
-    struct client_result result = {
-        .error_message = "", .version = call->version, .response = response, .frame = frame};
+    struct client_result result = {.error_message = "",
+                                   .version = call->version,
+                                   .was_throttled = call->sent_ms < c->throttled_until_ms,
+                                   .response = response,
+                                   .frame = frame};
     if (e == ERR_NONE && wire_in_left(in) == 0) {
+        if (c->waits_out_throttles) {
+            start_throttle(c, call, response);
+        }
         complete_call(call, &result);
         return ERR_NONE;
     }
@@ -424,17 +479,6 @@ enum err client_conn_frame(struct client_conn *c, struct buf *frame, int64_t now
     return e;
 }
 
-static void postpone_calls(struct client_conn *c, struct list *calls, int64_t delay_ms)
-{
-    LIST_FOREACH_ENTRY(call, calls, struct call, node) {
-        if (heap_node_linked(&call->due)) {
-            int64_t deadline_ms = call->due.key + delay_ms;
-            heap_remove(&c->due, &call->due);
-            heap_push(&c->due, &call->due, deadline_ms);
-        }
-    }
-}
-
 bool client_conn_partial_frame(struct client_conn *c, size_t received_bytes, int64_t now_ms)
 {
     struct call *oldest =
@@ -449,10 +493,7 @@ bool client_conn_partial_frame(struct client_conn *c, size_t received_bytes, int
     if (delay_ms <= 0) {
         return false;
     }
-    /* The later responses, and a re-authentication, wait behind this one. */
-    postpone_calls(c, &c->calls, delay_ms);
-    postpone_calls(c, &c->pending_calls, delay_ms);
-    c->handshake_deadline_ms += delay_ms;
+    postpone_calls(c, delay_ms); /* The later responses wait behind this one. */
     return true;
 }
 
@@ -489,7 +530,8 @@ static int64_t silence_deadline(const struct client_conn *c)
     if (heap_node_linked(&oldest->due)) {
         return INT64_MAX;
     }
-    return MAX(c->last_receive_ms, oldest->sent_ms) + CLIENT_SILENCE_TIMEOUT_MS;
+    int64_t silent_since_ms = MAX(c->last_receive_ms, oldest->sent_ms);
+    return MAX(silent_since_ms, c->throttled_until_ms) + CLIENT_SILENCE_TIMEOUT_MS;
 }
 
 enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text *text)

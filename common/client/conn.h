@@ -1,7 +1,7 @@
 /* The client side of one broker connection. It performs no I/O itself: the owner passes frames and
  * the current time.
  *
- * The handshake starts with ApiVersions at the highest known version. On UNSUPPORTED_VERSION it
+ * The handshake starts with ApiVersions version 3. On UNSUPPORTED_VERSION it
  * retries at the version that the broker lists, or at 0 (KIP-511). SASL authentication follows if
  * configured. Each later request uses the highest version that the caller, the schema and the
  * broker all support.
@@ -25,6 +25,7 @@ struct api_versions_response;
 struct client_conn;
 
 enum { CLIENT_SILENCE_TIMEOUT_MS = 3000 };
+enum { CLIENT_MAX_THROTTLE_MS = 120000 }; /* The longest throttle that a request waits out. */
 
 /* The slowest links, in bytes per second, on which requests with `moves_records` succeed.
  *
@@ -47,6 +48,7 @@ struct client_result {
     enum kafka_error
         kafka_error; /* error code of a failed Metadata or FindCoordinator lookup, else 0 */
     int16_t version; /* API version of the response */
+    bool was_throttled; /* The request had to wait for the throttle of an earlier response. */
     /* The decoded response struct, valid only during the callback. NULL on error and for Produce
      * with acks=0. */
     const void *response;
@@ -97,6 +99,11 @@ void client_conn_free(struct client_conn *c);
  * connection re-authenticate (KIP-368). Requests are held back meanwhile, and keep their order. */
 void client_conn_set_sasl(struct client_conn *c, const char *host, client_sasl_create *create,
                           void *ctx);
+/* Adds the broker's throttles to the timeouts. A broker that enforces a quota responds at once with
+ * a throttle time, and reads nothing more from the connection for that long (KIP-219). */
+void client_conn_wait_out_throttles(struct client_conn *c);
+/* Returns when the latest such throttle ends or has ended, or INT64_MIN if there was none. */
+int64_t client_conn_throttled_until(const struct client_conn *c);
 /* Starts the handshake by sending ApiVersions. Call once, when the transport has connected. */
 void client_conn_start(struct client_conn *c, int64_t now_ms, int64_t timeout_ms);
 

@@ -39,6 +39,8 @@ struct client_conn {
     int64_t last_receive_ms;
     int64_t send_rate; /* the bytes per second that a request with `moves_records` is expected to
                           reach */
+    bool waits_out_throttles;
+    int64_t throttled_until_ms;
     int64_t handshake_deadline_ms;
     int64_t handshake_timeout_ms;
     client_sasl_create *create_sasl; /* NULL without SASL */

@@ -73,6 +73,9 @@ static void link_connect(struct cluster_link *link, int64_t now_ms)
     if (c->options.create_sasl != NULL) {
         client_conn_set_sasl(link->conn, link->host, c->options.create_sasl, c->options.sasl_ctx);
     }
+    if (c->options.waits_out_throttles) {
+        client_conn_wait_out_throttles(link->conn);
+    }
     link->handle = c->transport->connect(c->transport_ctx, link->host, link->port, link);
     ASSERT(link->handle != NULL);
 }
@@ -113,6 +116,9 @@ static void on_ready(void *ctx)
     link->cluster->unreachable = false;
     int16_t min, max;
     link->cluster->at_controllers = !client_conn_range(link->conn, WIRE_METADATA, &min, &max);
+    /* Forwarding came with the quorum, and no response announces it. */
+    link->cluster->lacks_forwarding =
+        !client_conn_range(link->conn, WIRE_DESCRIBE_QUORUM, &min, &max);
     LIST_FOREACH(node, &link->cluster->links) {
         CONTAINER_OF(node, struct cluster_link, node)->tried = false;
     }

@@ -53,9 +53,9 @@ static void send_api_versions(struct client_conn *c, int16_t version, int64_t no
 
 void client_handshake_start(struct client_conn *c, int64_t now_ms)
 {
-    /* Version 5 adds only fields that this client does not set, and would cost an extra round trip
-     * with brokers before Kafka 4.4. */
-    send_api_versions(c, 4, now_ms);
+    /* Later versions add nothing that the handshake uses. They would cost an extra round trip with
+     * older brokers, and Azure Event Hubs closes the connection instead of rejecting them. */
+    send_api_versions(c, 3, now_ms);
 }
 
 /* Chooses the ApiVersions request version to retry with after the broker rejected version `tried`.

@@ -13,7 +13,9 @@
 #include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/create_topics.h"
+#include "common/wire/messages/fetch.h"
 #include "common/wire/messages/incremental_alter_configs.h"
+#include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
 #include "common/wire/messages/relay.h"
 #include "common/wire/messages/restore_topic.h"
@@ -151,9 +153,11 @@ static void on_frame(void *ctx, UNUSED struct net_conn *conn, struct buf *frame)
 
 /* One command uses several clients, and its deadline does not know them. */
 static uint64_t transfer_count;
+static uint64_t records_throttled_until_ns;
 
 bool admin_client_has_transferred_since(uint64_t *mark)
 {
+    transfer_count += uv_hrtime() < records_throttled_until_ns;
     bool has_transferred = transfer_count != *mark;
     *mark = transfer_count;
     return has_transferred;
@@ -217,8 +221,22 @@ static void close_link(UNUSED void *ctx, void *handle)
 
 static const struct cluster_transport transport = {open_link, send_frame, close_link};
 
+static void note_records_throttle(int16_t api_key, const void *response)
+{
+    int32_t throttle_ms =
+        api_key == WIRE_FETCH     ? ((const struct fetch_response *)response)->throttle_time_ms
+        : api_key == WIRE_PRODUCE ? ((const struct produce_response *)response)->throttle_time_ms
+                                  : 0;
+    if (throttle_ms > 0) {
+        transfer_count++;
+        records_throttled_until_ns =
+            uv_hrtime() + (uint64_t)MIN(throttle_ms, CLIENT_MAX_THROTTLE_MS) * 1000000;
+    }
+}
+
 static const char *check_response(int16_t api_key, int16_t version, const void *response)
 {
+    note_records_throttle(api_key, response);
     return response_limits_check(&response_limits_default, api_key, version, response);
 }
 
@@ -231,6 +249,7 @@ static enum err new_cluster(struct admin_client *a, const char *bootstrap, struc
     options.preferred = a->bootstrap == NULL || bootstrap == a->bootstrap ? &preferred : NULL;
     options.prefers_newest_metadata = !a->is_for_one_node;
     options.verifies_brokers = true;
+    options.waits_out_throttles = true;
     options.client_id = a->client_id;
     options.check_response = check_response;
     options.unreachable_hint = "check the broker's advertised.listeners, or use --map or --socks5";
@@ -559,9 +578,7 @@ static void on_relayed(void *ctx, const struct client_result *received)
 
 static bool is_ready_to_relay(const struct admin_client *a, int32_t broker)
 {
-    const struct client_conn *conn = cluster_conn(a->cluster, broker);
-    int16_t min, max;
-    return conn != NULL && client_conn_range(conn, WIRE_RELAY, &min, &max);
+    return admin_client_max_version(a, broker, WIRE_RELAY) >= 0;
 }
 
 static void attempt_relay(struct relayed_request *relayed)
@@ -649,6 +666,18 @@ bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active
 bool admin_client_is_connected(const struct admin_client *a, int32_t broker)
 {
     return cluster_conn(a->cluster, broker) != NULL;
+}
+
+int16_t admin_client_max_version(const struct admin_client *a, int32_t broker, int16_t api_key)
+{
+    const struct client_conn *conn = cluster_conn(a->cluster, broker);
+    int16_t min, max;
+    return conn != NULL && client_conn_range(conn, api_key, &min, &max) ? max : -1;
+}
+
+bool admin_client_is_throttled(const struct admin_client *a, int64_t grace_ms)
+{
+    return cluster_throttled_until(a->cluster) > now_ms(a) - grace_ms;
 }
 
 enum err admin_client_connect_error(const struct admin_client *a, int32_t broker,

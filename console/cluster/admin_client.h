@@ -63,6 +63,11 @@ const struct cluster_node *admin_client_controllers(const struct admin_client *a
 const char *admin_client_cluster_id(const struct admin_client *a);
 /* Returns true if a connection to `broker` is ready. */
 bool admin_client_is_connected(const struct admin_client *a, int32_t broker);
+/* Returns the highest version of an API that a broker offers, or -1 if it offers none or is not
+ * connected. */
+int16_t admin_client_max_version(const struct admin_client *a, int32_t broker, int16_t api_key);
+/* Returns true if a broker throttles the client, or did so less than `grace_ms` ago. */
+bool admin_client_is_throttled(const struct admin_client *a, int64_t grace_ms);
 /* See cluster_connect_error() and cluster_newest_metadata_offset(). */
 enum err admin_client_connect_error(const struct admin_client *a, int32_t broker,
                                     struct err_text *text);
@@ -75,8 +80,9 @@ bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *
 bool admin_client_auth_failed(const struct admin_client *a);
 
 /* Returns true if any client of the process has been receiving records slowly (`moves_records` in
- * conn.h) since the previous call with this `mark`, which starts as 0. A deadline that spans
- * several requests should then start again. The requests' own bounds still end the wait. */
+ * conn.h), or has waited for a quota on records, since the previous call with this `mark`, which
+ * starts as 0. A deadline that spans several requests should then start again. The requests' own
+ * bounds still end the wait. */
 bool admin_client_has_transferred_since(uint64_t *mark);
 
 /* Opens a connection only for its TLS handshake; see connection_options_certificate(). */

@@ -157,6 +157,9 @@ static void on_versions(void *ctx, const struct client_result *result)
     if (b == NULL || (!has_responded && elapsed_us < PAUSE_LONG_MS * 1000)) {
         return;
     }
+    if (result->was_throttled) {
+        return; /* The time is that of the console's quota, and says nothing about the broker. */
+    }
     if (has_responded && probe->kind == PROBE_OF_POLL) {
         broker_status_set(p->draft, b)->metadata_version =
             find_kafka_metadata_version(result->response);

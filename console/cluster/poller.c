@@ -350,6 +350,10 @@ static void next_stage(struct poll *p);
 static void on_stage_timer(uv_timer_t *timer)
 {
     struct poll *p = timer->data;
+    if (poll_is_throttled(p)) {
+        poll_extend_stage(p);
+        return;
+    }
     if (p->stage == STAGE_CLUSTER && !p->metadata_retried) {
         p->metadata_retried = true;
         poll_stage_begin(p, STAGE_CLUSTER);
@@ -908,6 +912,12 @@ bool poll_is_idle(const struct poll *p)
 int64_t poll_allowance_ms(const struct poll *p)
 {
     return p->allowance_ms;
+}
+
+bool poll_is_throttled(const struct poll *p)
+{
+    return p->stage != STAGE_IDLE && admin_client_is_throttled(p->client, p->stage_ms) &&
+           uv_now(p->loop) - p->round_began_ms < CLIENT_MAX_THROTTLE_MS;
 }
 
 bool poll_auth_failed(const struct poll *p)

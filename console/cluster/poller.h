@@ -189,6 +189,8 @@ bool poll_is_idle(const struct poll *p);
 bool poll_auth_failed(const struct poll *p);
 /* Returns the time that each stage and request gets in addition, because the cluster is large. */
 int64_t poll_allowance_ms(const struct poll *p);
+/* Returns true if a quota is holding up the current poll, for up to CLIENT_MAX_THROTTLE_MS. */
+bool poll_is_throttled(const struct poll *p);
 
 /* Returns the one that the Kafka poller runs for poll_scope.connect, or NULL. */
 const struct connect_poller *poll_connect_poller(const struct poll *p);

@@ -49,6 +49,7 @@ struct scan_partition {
     int64_t ready_at_ms;
     int64_t blocked_since_ms; /* When the scan reached an open transaction, or 0. */
     int64_t failing_since_ms;
+    int64_t throttled_since_ms; /* Since when a quota has emptied every response, or 0. */
     char *error; /* Why the last request failed, or NULL. */
     char *gap;   /* The first range of offsets that was skipped, or NULL. */
     int gap_count;

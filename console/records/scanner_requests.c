@@ -148,7 +148,7 @@ static void end_response(struct scan_request *request, const struct client_resul
     struct scanner *s = request->scanner;
     const char *why = result->error != ERR_NONE ? result->error_message
                       : code != KAFKA_NONE      ? kafka_error_name(code)
-                                                : "the broker omitted or throttled the partition";
+                                                : "the broker omitted the partition";
     for (int i = 0; i < s->partition_count; i++) {
         if (s->partitions[i].request == request && s->partitions[i].awaits_response) {
             scan_partition_fail(s, &s->partitions[i], result->error != ERR_UNSUPPORTED, why);
@@ -385,6 +385,26 @@ static void apply_records(struct scan_request *request, struct scan_partition *p
     RELEASE_AND_NULL(mem_free, p->error);
 }
 
+/* A broker answers a Fetch that exceeds a quota without any partition. That is no failure, unless
+ * it lasts: a batch that is too large for the quota's window is never returned. */
+static void wait_out_throttle(struct scan_request *request, int32_t throttle_ms)
+{
+    struct scanner *s = request->scanner;
+    FOR_EACH_MUTABLE(p, s->partitions, s->partition_count) {
+        if (p->request != request || !p->awaits_response) {
+            continue;
+        }
+        p->awaits_response = false;
+        p->throttled_since_ms = p->throttled_since_ms != 0 ? p->throttled_since_ms : now_ms(s);
+        if (now_ms(s) + throttle_ms - p->throttled_since_ms > CLIENT_MAX_THROTTLE_MS) {
+            scan_partition_fail(s, p, s->query->follow,
+                                "the broker throttles the console for minutes without returning "
+                                "a record; raise its consumer_byte_rate (see barnabas quota list)");
+        }
+        p->ready_at_ms = now_ms(s) + MIN(throttle_ms, CLIENT_MAX_THROTTLE_MS);
+    }
+}
+
 static void on_records(void *ctx, const struct client_result *result)
 {
     struct scan_request *request = ctx;
@@ -398,8 +418,12 @@ static void on_records(void *ctx, const struct client_result *result)
             &response->responses.items->partitions.items[i];
         struct scan_partition *p = accept_entry(request, entry->partition_index, entry->error_code);
         if (p != NULL) {
+            p->throttled_since_ms = 0;
             apply_records(request, p, entry);
         }
+    }
+    if (response != NULL && response->error_code == KAFKA_NONE && response->throttle_time_ms > 0) {
+        wait_out_throttle(request, response->throttle_time_ms);
     }
     /* Large fetches are efficient, but would time out on a slow link. */
     int32_t brokers = 0;

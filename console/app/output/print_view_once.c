@@ -350,6 +350,17 @@ static void on_snapshot(void *ctx, const struct model *m)
     }
 }
 
+/* Only the operator's own --timeout cuts short a poll that waits for a quota. */
+static void on_deadline(void *ctx)
+{
+    struct once *o = ctx;
+    if (!o->options->has_timeout && poll_is_throttled(o->session.poll)) {
+        session_set_deadline(&o->session, o->options->timeout_ms);
+    } else {
+        session_stop(&o->session);
+    }
+}
+
 static void continue_or_stop(struct once *o)
 {
     enum { ANNOUNCE_AFTER_MS = 1000 };
@@ -456,8 +467,8 @@ static const struct model *add_connect_results(struct once *o, const struct mode
 static int run_poller(struct once *o, struct poll_scope *scope, const struct model **m,
                       char why[ONCE_ERROR_BYTES])
 {
-    static const struct session_events events = {.snapshot = on_snapshot,
-                                                 .poll_ended = on_poll_ended};
+    static const struct session_events events = {
+        .snapshot = on_snapshot, .poll_ended = on_poll_ended, .deadline = on_deadline};
     const struct options *options = o->options;
     struct err_text text;
     session_open(&o->session, &events, o);

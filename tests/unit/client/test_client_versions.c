@@ -22,7 +22,7 @@ static void the_handshake_goes_first_at_our_highest_version(void **state)
     assert_false(client_conn_range(r->conn, WIRE_METADATA, &min, &max));
 
     struct fake_request q = conn_take_request(r, WIRE_API_VERSIONS);
-    assert_int_equal(q.header.api_version, 4);
+    assert_int_equal(q.header.api_version, 3);
     assert_true(wire_str_is(q.header.client_id, "me"));
     struct api_versions_request body;
     struct arena arena = {0};
@@ -42,7 +42,7 @@ static void the_handshake_goes_first_at_our_highest_version(void **state)
     assert_int_equal(client_conn_next_deadline(r->conn), INT64_MAX);
 }
 
-/* Rejects ApiVersions v4 with a v0 response, and asserts that the client retries at `expected`. */
+/* Rejects ApiVersions v3 with a v0 response, and asserts that the client retries at `expected`. */
 static void reject_then_expect(struct conn_fixture *r, struct api_versions_response *rejection,
                                int16_t expected)
 {

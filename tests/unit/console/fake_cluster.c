@@ -66,6 +66,17 @@ bool admin_client_auth_failed(const struct admin_client *a)
     return false;
 }
 
+int16_t admin_client_max_version(UNUSED const struct admin_client *a, UNUSED int32_t broker,
+                                 int16_t api_key)
+{
+    return wire_api_advertised_max(wire_api_of(api_key));
+}
+
+bool admin_client_is_throttled(UNUSED const struct admin_client *a, UNUSED int64_t grace_ms)
+{
+    return false;
+}
+
 bool admin_client_is_connected(const struct admin_client *a, int32_t broker)
 {
     return broker != FOLLOWER || !a->follower_is_dead;
