@@ -3,7 +3,8 @@
  * Happy path: a poll lists the groups, and reads those on screen and a share of the others. A group
  * that its coordinator reports with DescribeStatistics is read only when its members have changed.
  * Failure modes: the groups of a broker that does not respond keep their last values. A coordinator
- * that cannot confirm its leadership returns the offsets with a mark. */
+ * that cannot confirm its leadership returns the offsets with a mark. A broker before Kafka 3.0
+ * needs one OffsetFetch for each group, so fewer of its groups get a turn in each poll. */
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/consumer_group_describe.h"
@@ -15,6 +16,7 @@
 #include "common/wire/messages/streams_group_describe.h"
 #include "common/wire/statistics.h"
 #include "console/base/clock.h"
+#include "console/cluster/admin_client.h"
 #include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/health/group_restore.h"
@@ -24,6 +26,61 @@ enum { GROUPS_PER_REQUEST = 100 };
 /* In the units of poll_budget(), a group costs one fifth of a partition for each committed offset,
  * and two partitions for its members. */
 enum { OFFSETS_PER_PARTITION = 5, MEMBERS_COST = 2 };
+/* The versions of OffsetFetch that return all offsets of one group, and of several (KIP-709). */
+enum { FIRST_FETCH_OF_ALL_TOPICS = 2, FIRST_FETCH_OF_MANY_GROUPS = 8 };
+/* Requests for single groups may use this share of a broker's POLL_MAX_REQUESTS_PER_S. */
+enum { SINGLE_FETCHES_PER_S = POLL_MAX_REQUESTS_PER_S / 2 };
+
+static bool needs_single_fetches(const struct poll *p, int32_t broker)
+{
+    int16_t version = admin_client_max_version(p->client, broker, WIRE_OFFSET_FETCH);
+    return version >= 0 && version < FIRST_FETCH_OF_MANY_GROUPS;
+}
+
+/* Returns an OffsetFetch for all offsets of one group, in a version that has no list of groups. */
+static struct call *new_single_fetch(struct poll *p, int32_t broker, const char *group,
+                                     void (*handler)(struct call *c, const void *response))
+{
+    struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, handler);
+    struct offset_fetch_request *r = c->request;
+    const char **groups = arena_array(&c->arena, 2, sizeof *groups);
+    groups[0] = arena_strdup(&c->arena, group);
+    c->groups = groups;
+    c->max_version = FIRST_FETCH_OF_MANY_GROUPS - 1;
+    r->group_id = wire_str(groups[0]);
+    r->topics.count = -1; /* A null array requests all committed offsets. */
+    return c;
+}
+
+static void on_unlisted_group(struct call *c, const void *response)
+{
+    const struct offset_fetch_response *r = response;
+    struct list_groups_response_group group = {.group_id = wire_str(c->groups[0])};
+    if (poll_call_is_current(c) && r->error_code == KAFKA_NONE && r->topics.count > 0) {
+        group_listing_add(&c->poll->listing, c->broker,
+                          &(struct list_groups_response){.groups = {&group, 1}});
+    }
+}
+
+/* Azure Event Hubs lists a group only while it has members, but keeps its offsets. It appears as a
+ * single broker without an offsets topic, which is then asked for the groups that the user names.
+ */
+static void find_unlisted_groups(struct poll *p, int32_t broker,
+                                 const struct list_groups_response *listed)
+{
+    if (p->draft->broker_count != 1 || model_find_topic(p->draft, "__consumer_offsets") != NULL ||
+        admin_client_max_version(p->client, broker, WIRE_DESCRIBE_STATISTICS) >= 0) {
+        return;
+    }
+    FOR_EACH(named, p->scope.groups, p->scope.group_count) {
+        if (!ARRAY_ANY(g, listed->groups.items, listed->groups.count,
+                       wire_str_is(g->group_id, named->name))) {
+            struct call *c = new_single_fetch(p, broker, named->name, on_unlisted_group);
+            c->optional = true;
+            poll_call_send(c, FIRST_FETCH_OF_ALL_TOPICS);
+        }
+    }
+}
 
 static void on_listing(struct call *c, const void *response)
 {
@@ -35,6 +92,7 @@ static void on_listing(struct call *c, const void *response)
     if (r->error_code == KAFKA_NONE) {
         group_listing_add(&p->listing, c->broker, r);
         *MEM_PUSH(p->listed, p->listed_count, p->listed_capacity) = c->broker;
+        find_unlisted_groups(p, c->broker, r);
     } else {
         apply_part_status(p->draft, MODEL_GROUPS, "ListGroups", r->error_code, clock_ms());
         poll_keep_error(c);
@@ -122,6 +180,24 @@ static void on_committed(struct call *c, const void *response)
     apply_committed_offsets(c->poll->draft, response, clock_ms());
 }
 
+static void on_single_committed(struct call *c, const void *response)
+{
+    const struct offset_fetch_response *r = response;
+    struct offset_fetch_response_group group = {.group_id = wire_str(c->groups[0]),
+                                                .error_code = r->error_code};
+    FOR_EACH_ITEM(from, r->topics) {
+        struct offset_fetch_response_group_topic *to = PUSH_ITEM(&c->arena, group.topics);
+        to->name = from->name;
+        FOR_EACH_ITEM(in, from->partitions) {
+            *PUSH_ITEM(&c->arena, to->partitions) = (struct offset_fetch_response_group_partition){
+                .partition_index = in->partition_index,
+                .committed_offset = in->committed_offset,
+                .error_code = in->error_code};
+        }
+    }
+    on_committed(c, &(struct offset_fetch_response){.groups = {&group, 1}});
+}
+
 struct names {
     const char *items[GROUPS_PER_REQUEST];
     int count;
@@ -163,6 +239,13 @@ static void send_members(struct poll *p, int32_t broker, int type, const struct 
 
 static void send_committed(struct poll *p, int32_t broker, const struct names *names)
 {
+    if (needs_single_fetches(p, broker)) {
+        FOR_EACH(name, names->items, names->count) {
+            poll_call_send(new_single_fetch(p, broker, *name, on_single_committed),
+                           FIRST_FETCH_OF_ALL_TOPICS);
+        }
+        return;
+    }
     struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, on_committed);
     struct offset_fetch_request *r = c->request;
     const struct wire_str *texts = copy_names(c, names);
@@ -174,7 +257,7 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
         r->groups.items[i].member_epoch = -1;
         r->groups.items[i].topics.count = -1; /* A null array requests all committed offsets. */
     }
-    poll_call_send(c, 8);
+    poll_call_send(c, FIRST_FETCH_OF_MANY_GROUPS);
 }
 
 static void on_share_offsets(struct call *c, const void *response)
@@ -207,6 +290,14 @@ bool poll_samples_only_named_groups(const struct poll *p)
     return !p->scope.everything && !poll_part_in_scope(p, MODEL_OFFSETS);
 }
 
+static uint32_t cost_of(const struct poll *p, const struct model_group *g)
+{
+    uint32_t cost = MEMBERS_COST + (uint32_t)g->offset_count / OFFSETS_PER_PARTITION;
+    return needs_single_fetches(p, g->coordinator)
+               ? MAX(cost, (uint32_t)POLL_BUDGET_PER_BROKER_S / SINGLE_FETCHES_PER_S)
+               : cost;
+}
+
 /* Returns one flag for each group, which is set if this poll reads it. The caller frees them. */
 static uint8_t *select_groups(struct poll *p)
 {
@@ -219,9 +310,7 @@ static uint8_t *select_groups(struct poll *p)
         /* The changelog offsets of tasks change while the members do not. */
         bool shows_tasks = g->topology != NULL && p->scope.group_count == 1;
         due[i] = (needed || shows_tasks) && poll_group_has_priority(p, g);
-        costs[i] = needed && !poll_samples_only_named_groups(p)
-                       ? MEMBERS_COST + (uint32_t)g->offset_count / OFFSETS_PER_PARTITION
-                       : 0;
+        costs[i] = needed && !poll_samples_only_named_groups(p) ? cost_of(p, g) : 0;
     }
     rotation_select(&p->group_rotation, costs, count, poll_budget(p), due, 1);
     mem_free(costs);

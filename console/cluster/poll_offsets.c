@@ -176,8 +176,16 @@ static void collect(const struct poll *p, uint8_t flag, bool leaders,
         }
         for (int j = 0; j < t->partition_count; j++) {
             const struct model_partition *part = &t->partitions[j];
-            for (int k = 0; (marks[j] & flag) != 0 && k < part->replica_count; k++) {
-                if ((part->replicas[k].broker == part->leader) == leaders) {
+            if ((marks[j] & flag) == 0) {
+                continue;
+            }
+            /* Azure Event Hubs names a leader, but lists no replicas, which could have log ends. */
+            if (leaders && part->leader != MODEL_NO_BROKER &&
+                (flag != MARK_REPLICAS || part->replica_count > 0)) {
+                list_offsets_builder_add(b, part->leader, t->name, part->partition);
+            }
+            for (int k = 0; !leaders && k < part->replica_count; k++) {
+                if (part->replicas[k].broker != part->leader) {
                     list_offsets_builder_add(b, part->replicas[k].broker, t->name, part->partition);
                 }
             }

@@ -66,7 +66,7 @@ static void request_cluster(struct poll *p)
     struct metadata_request *m = c->request;
     m->topics.count = -1; /* A null array requests all topics. */
     m->allow_auto_topic_creation = false;
-    poll_call_send(c, 7);
+    poll_call_send(c, 4); /* Earlier versions cannot forbid the creation of topics. */
 }
 
 /* DescribeCluster lists fenced brokers only from v2 (KIP-1073). */

@@ -96,6 +96,41 @@ static void on_acls(struct call *c, const void *response)
     security_sort(&m->security.entries[SECURITY_ACL]);
 }
 
+/* An entity with a type that Kafka lacks, such as Redpanda's client-id-prefix, is kept only in the
+ * entry's name. With its other parts alone, the quota would seem to apply to other clients. */
+static void add_foreign_quota(struct model *m,
+                              const struct describe_client_quotas_response_entry *entry)
+{
+    const char *entity = "quota";
+    FOR_EACH_ITEM(part, entry->entity) {
+        const char *name = wire_str_dup(&m->arena, part->entity_name);
+        entity =
+            arena_printf(&m->arena, "%s %s=%s", entity, wire_str_dup(&m->arena, part->entity_type),
+                         name == NULL ? "*" : security_escape(&m->arena, name));
+    }
+    FOR_EACH_ITEM(limit, entry->values) {
+        struct security_list *list = &m->security.entries[SECURITY_QUOTA];
+        const char *key = wire_str_dup(&m->arena, limit->key);
+        list->items[list->count++] =
+            (struct security_entry){.kind = SECURITY_QUOTA,
+                                    .name = arena_printf(&m->arena, "%s %s", entity, key),
+                                    .value = quota_value(&m->arena, limit->value),
+                                    .principal = "",
+                                    .quota = key};
+    }
+}
+
+static bool is_kafka_entity(const struct describe_client_quotas_response_entry *entry)
+{
+    FOR_EACH_ITEM(part, entry->entity) {
+        if (!ARRAY_ANY(known, quota_entities, QUOTA_ENTITIES,
+                       wire_str_is(part->entity_type, known->type))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void on_quotas(struct call *c, const void *response)
 {
     const struct describe_client_quotas_response *r = response;
@@ -106,6 +141,10 @@ static void on_quotas(struct call *c, const void *response)
     }
     FOR_EACH_ITEM(entry, r->entries) {
         if (outage_marks_has_quota(entry)) {
+            continue;
+        }
+        if (!is_kafka_entity(entry)) {
+            add_foreign_quota(m, entry);
             continue;
         }
         struct security_entry e = {.kind = SECURITY_QUOTA};

@@ -513,7 +513,11 @@ static void plan_entries(struct planner *pl, enum security_kind kind, enum apply
             plan_entry(pl, &w->entry, w->entry.value, w->line);
         }
         for (int i = 0; prunes && i < now.count; i++) {
-            if (apply_prunes(pl->apply, (int)kind, manifest_entry_subject(&now.items[i])) &&
+            /* No file can list a quota of an entity type that Kafka lacks. */
+            bool is_foreign = kind == SECURITY_QUOTA &&
+                              ARRAY_ALL(name, now.items[i].entity, QUOTA_ENTITIES, *name == NULL);
+            if (!is_foreign &&
+                apply_prunes(pl->apply, (int)kind, manifest_entry_subject(&now.items[i])) &&
                 !manifest_has_entry(pl->wanted, &now.items[i])) {
                 plan_entry(pl, &now.items[i], NULL, line);
             }

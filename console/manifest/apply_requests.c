@@ -14,6 +14,7 @@
 #include "console/actions/engine/partition_requests.h"
 #include "console/actions/kinds/resource_requests.h"
 #include "console/actions/kinds/security/alter_security.h"
+#include "console/cluster/admin_client.h"
 #include "console/manifest/apply.h"
 
 /* Kafka's controller refuses a request that takes more than 10,000 metadata records. */
@@ -26,6 +27,8 @@ struct sequence {
     int to;
     int answered; /* The number of those rows that have a result. */
     int16_t security_api;
+    struct metadata_request *topic_check;
+    void (*on_response)(void *ctx, const struct client_result *result); /* The engine's. */
 };
 
 static const struct apply_row *row_at(const struct admin_request *r, int row)
@@ -186,7 +189,26 @@ static void read_entries(struct admin_request *r, const struct sequence *s, cons
     }
 }
 
-static void send_topics(struct admin_request *r, const struct sequence *s, enum apply_step step)
+static const void *adapt_topic_check(void *ctx, int16_t version)
+{
+    enum { WITH_OPERATIONS = 8 };
+    const struct admin_request *r = ctx;
+    const struct sequence *s = r->data;
+    s->topic_check->include_topic_authorized_operations = version >= WITH_OPERATIONS;
+    return s->topic_check;
+}
+
+/* Without DescribeCluster, as on Redpanda 24, the rights stay unknown until the change is sent. */
+static void on_cluster_check(void *ctx, const struct client_result *result)
+{
+    static const struct describe_cluster_response unknown = {.cluster_authorized_operations = -1};
+    const struct client_result assumed = {.error_message = "", .response = &unknown};
+    const struct admin_request *r = ctx;
+    const struct sequence *s = r->data;
+    s->on_response(ctx, result->error == ERR_UNSUPPORTED ? &assumed : result);
+}
+
+static void send_topics(struct admin_request *r, struct sequence *s, enum apply_step step)
 {
     size_t capacity = (size_t)(s->to - s->from);
     struct resource_change *topics = arena_array(&r->arena, capacity, sizeof *topics);
@@ -218,12 +240,14 @@ static void send_topics(struct admin_request *r, const struct sequence *s, enum 
         resource_requests_delete_topics(r, topics, count);
     } else {
         struct metadata_request *body = arena_alloc(&r->arena, sizeof *body);
-        body->include_topic_authorized_operations = true;
         ADMIN_ARRAY(r, body->topics, count);
         for (int i = 0; i < count; i++) {
             body->topics.items[i].name = wire_str(topics[i].name);
         }
-        admin_request_send(r, cluster_any(), WIRE_METADATA, INT16_MAX, body);
+        struct client_request request = admin_request_prepare(r, WIRE_METADATA, body);
+        request.build_body = adapt_topic_check;
+        s->topic_check = body;
+        admin_client_send(r->client, cluster_any(), &request);
     }
 }
 
@@ -250,7 +274,10 @@ static void send_next(struct admin_request *r)
     } else if (r->validate_only && (row_at(r, s->from)->entry.kind == SECURITY_ACL ||
                                     row_at(r, s->from)->step == APPLY_MOVE_REPLICAS)) {
         s->security_api = WIRE_DESCRIBE_CLUSTER;
-        admin_request_send(r, cluster_any(), WIRE_DESCRIBE_CLUSTER, INT16_MAX, &rights);
+        struct client_request request = admin_request_prepare(r, WIRE_DESCRIBE_CLUSTER, &rights);
+        s->on_response = request.done;
+        request.done = on_cluster_check;
+        admin_client_send(r->client, cluster_any(), &request);
     } else {
         s->security_api = alter_security_send_rows(r, s->from, s->to);
     }

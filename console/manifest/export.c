@@ -43,7 +43,9 @@ static json_t *encode_topic(const struct model_topic *t, json_t *gaps)
     if (factor > 0) {
         json_object_set_new(o, "replication_factor", json_integer(factor));
     } else {
-        add_gap(gaps, t, "its partitions", "have different replication factors");
+        add_gap(gaps, t, "its partitions",
+                t->partitions[0].replica_count == 0 ? "list no replicas"
+                                                    : "have different replication factors");
     }
     if (t->overrides == NULL) {
         add_gap(gaps, t, "its configs",
@@ -81,13 +83,43 @@ static json_t *encode_subject(const struct security_entry *e)
     return o;
 }
 
+/* Returns why `cluster apply` would refuse an entry, and with it the whole file, or NULL. */
+static const char *find_objection(const struct security_entry *e)
+{
+    if (e->kind != SECURITY_QUOTA) {
+        return e->kind == SECURITY_ACL ? acl_validate(&e->acl) : NULL;
+    }
+    bool per_ip = e->entity[QUOTA_IP] != NULL;
+    if (per_ip == (e->entity[QUOTA_USER] != NULL || e->entity[QUOTA_CLIENT] != NULL)) {
+        return "Kafka has no such entity";
+    }
+    LOCAL_ARENA(arena);
+    struct security_command parsed;
+    const char *line =
+        arena_printf(&arena, "quota alter %s=* %s=%s", per_ip ? "ip" : "user", e->quota, e->value);
+    return security_parse_command(&arena, line, &parsed, NULL) ? NULL : "Kafka has no such limit";
+}
+
+static void add_omission(json_t *gaps, const struct security_entry *e, const char *why)
+{
+    bool is_quota = e->kind == SECURITY_QUOTA;
+    char *text = TEXT_FORMAT("%s%s%s is left out: %s", e->name, is_quota ? "=" : "",
+                             is_quota ? e->value : "", why);
+    json_array_append_new(gaps, json_text_encode(text));
+}
+
 /* Consecutive entries with the same subject share one item. */
-static json_t *encode_entries(struct security_list entries, const char *prefix)
+static json_t *encode_entries(struct security_list entries, const char *prefix, json_t *gaps)
 {
     json_t *list = json_array();
     json_t *previous = NULL;
     FOR_EACH_ITEM(e, entries) {
         if (!starts_with(manifest_entry_subject(e), prefix)) {
+            continue;
+        }
+        const char *objection = find_objection(e);
+        if (objection != NULL) {
+            add_omission(gaps, e, objection);
             continue;
         }
         json_t *subject = encode_subject(e);
@@ -141,7 +173,7 @@ static void add_section(json_t *root, const struct model *m, enum security_kind 
         json_array_append_new(gaps, json_text_encode(why));
     } else if (kind != SECURITY_ACL || !m->security.no_authorizer) {
         json_object_set_new(root, manifest_sections[kind],
-                            encode_entries(m->security.entries[kind], prefix));
+                            encode_entries(m->security.entries[kind], prefix, gaps));
     }
 }
 

@@ -35,6 +35,11 @@ static void derive_partition(struct model *m, const struct model_partition *p)
             b->leaders += r->broker == p->leader;
         }
     }
+    /* Azure Event Hubs names a leader, but lists no replicas. */
+    struct model_broker *leader = p->replica_count == 0 ? model_find_broker(m, p->leader) : NULL;
+    if (leader != NULL) {
+        leader->leaders++;
+    }
 }
 
 /* Returns true if the high watermark was sampled so long before the committed offset that a lag

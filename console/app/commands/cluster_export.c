@@ -45,7 +45,7 @@ static void on_snapshot(void *ctx, const struct model *m)
 
 static bool is_final(const struct model_part *part)
 {
-    return part->state == MODEL_READ || part->state == MODEL_UNAUTHORIZED;
+    return part->state == MODEL_READ || part->state == MODEL_UNAUTHORIZED || part->is_unsupported;
 }
 
 static void on_poll_end(void *ctx, const char *why)
@@ -56,9 +56,10 @@ static void on_poll_end(void *ctx, const char *why)
                    (!exports(x, SECURITY_QUOTA) || is_final(&m->parts[MODEL_QUOTAS])) &&
                    (!exports(x, MANIFEST_DEFAULTS) || m->settings_count > 0 ||
                     m->parts[MODEL_SETTINGS].error != NULL) &&
-                   (is_final(&m->parts[MODEL_POLICIES]) || m->parts[MODEL_POLICIES].is_unsupported);
+                   is_final(&m->parts[MODEL_POLICIES]);
     for (int i = 0; is_done && exports(x, MANIFEST_TOPICS) && i < m->topic_count; i++) {
-        is_done = m->topics[i].overrides != NULL || m->topics[i].min_insync == MODEL_DENIED;
+        is_done = m->topics[i].overrides != NULL || m->topics[i].min_insync == MODEL_DENIED ||
+                  m->parts[MODEL_CONFIGS].is_unsupported;
     }
     if (is_done || (why[0] != '\0' && poll_auth_failed(x->session.poll))) {
         session_stop(&x->session);
@@ -102,13 +103,27 @@ static void probe_hidden_topics(struct exporter *x, const struct model *m, const
     session_call(&x->session, cluster_any(), request);
 }
 
+/* Such ACLs are exported, but only the source knows the members of a role. */
+static void note_foreign_principals(const struct model *m)
+{
+    struct security_list acls = m->security.entries[SECURITY_ACL];
+    const struct security_entry *foreign = ARRAY_FIND(
+        e, acls.items, acls.count,
+        !starts_with(e->principal, SECURITY_USER_PREFIX) && !starts_with(e->principal, "Group:"));
+    if (foreign != NULL) {
+        PRINT_ERROR("note: some ACLs are for principals that are neither users nor groups, such as "
+                    "%s; on Barnabas they match nobody, so replace each with its users",
+                    TEXT_SAFE(foreign->principal));
+    }
+}
+
 static int print_manifest(struct exporter *x, const struct options *o)
 {
     const char *prefix = text_or(o->prefix, "");
     const struct model *m = model_ref(x->session.model);
     if (!exports(x, MANIFEST_TOPICS)) {
         x->gap = NULL;
-    } else if (m->parts[MODEL_ACLS].state != MODEL_READ) {
+    } else if (m->parts[MODEL_ACLS].state != MODEL_READ && !m->parts[MODEL_ACLS].is_unsupported) {
         x->gap = MAY_HIDE_TOPICS;
     } else if (!m->security.no_authorizer) {
         probe_hidden_topics(x, m, prefix);
@@ -117,6 +132,9 @@ static int print_manifest(struct exporter *x, const struct options *o)
     /* This is not a gap, because every export from Apache Kafka would then be incomplete. */
     if (exports(x, SECURITY_POLICY) && m->parts[MODEL_POLICIES].is_unsupported) {
         PRINT_ERROR("note: the export has no tenant policies: %s", m->parts[MODEL_POLICIES].error);
+    }
+    if (exports(x, SECURITY_ACL)) {
+        note_foreign_principals(m);
     }
     model_unref(m);
     if (o->format == FORMAT_JSON) {

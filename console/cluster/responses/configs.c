@@ -88,6 +88,8 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
         if (from->error_code != KAFKA_NONE) {
             t->min_insync = is_authorization_error(from->error_code) ? MODEL_DENIED : MODEL_UNKNOWN;
             error = from->error_code;
+        } else {
+            t->min_insync = MODEL_NONE; /* Redpanda, for one, has no such setting. */
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
         t->responds_early &= from->error_code != KAFKA_NONE; /* A full list omits the default. */

@@ -83,7 +83,8 @@ int64_t model_lowest_replication_factor(const struct model_topic *t)
     FOR_EACH(p, t->partitions, t->partition_count) {
         lowest = MIN(lowest, model_replication_factor(p));
     }
-    return t->partition_count > 0 ? lowest : MODEL_UNKNOWN;
+    /* A service may list no replicas. */
+    return t->partition_count > 0 && lowest > 0 ? lowest : MODEL_UNKNOWN;
 }
 
 bool model_is_reassigning(const struct model_partition *p)

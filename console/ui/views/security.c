@@ -158,12 +158,10 @@ static const struct column acl_columns[] = {
 
 static void entity_value(const struct row *row, struct cell *c)
 {
-    for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        if (entry_of(row)->entity[i] != NULL) {
-            text_add(c->text, "%s%s=%s", c->text[0] == '\0' ? "" : " ", quota_entities[i].word,
-                     entry_of(row)->entity[i]);
-        }
-    }
+    /* Only the entry's name, "quota ENTITY KEY", also has the types of entity that Kafka lacks. */
+    const struct security_entry *e = entry_of(row);
+    int size = (int)(strlen(e->name) - strlen("quota ") - strlen(e->quota)) - 1;
+    text_add(c->text, "%.*s", MAX(size, 0), e->name + strlen("quota "));
     text_add(c->text, "%s", strchr(c->text, '*') == NULL ? "" : " (default)");
 }
 

@@ -150,15 +150,14 @@ static void answer_round(int members, int64_t committed, enum kafka_error code)
 {
     struct describe_groups_response_member member = {0};
     struct describe_groups_response_group described = {.members = {&member, members}};
-    struct offset_fetch_response_group_partition p = {.committed_offset = committed,
-                                                      .error_code = code};
-    struct offset_fetch_response_group_topic t = {.partitions = {&p, 1}};
-    struct offset_fetch_response_group g = {.topics = {&t, 1}};
+    struct offset_fetch_response_partition p = {.committed_offset = committed, .error_code = code};
+    struct offset_fetch_response_topic t = {.partitions = {&p, 1}};
     respond(WIRE_DESCRIBE_GROUPS, &(struct describe_groups_response){.groups = {&described, 1}});
     struct metadata_response_topic topic = {.topic_id = action.plan.rows->topic_id};
     respond(WIRE_METADATA, &(struct metadata_response){.topics = {&topic, 1}});
-    assert_true(((const struct offset_fetch_request *)sent.body)->require_stable);
-    respond(WIRE_OFFSET_FETCH, &(struct offset_fetch_response){.groups = {&g, 1}});
+    const struct offset_fetch_request *fetch = sent.build_body(sent.ctx, sent.max_version);
+    assert_true(fetch->require_stable);
+    respond(WIRE_OFFSET_FETCH, &(struct offset_fetch_response){.topics = {&t, 1}});
 }
 
 static void answer_commit(enum kafka_error code)

@@ -23,10 +23,11 @@
 
 enum {
     ROUND_GAP_MS = 100, /* Two requests each, which keeps within POLL_MAX_REQUESTS_PER_S. */
-    /* The OffsetFetch versions that take a list of groups, and identify topics by name. */
-    MIN_FETCH_VERSION = 8,
-    MAX_FETCH_VERSION = 9,
-    MIN_METADATA_VERSION = 10 /* The first with topic ids (KIP-516). */
+    /* The OffsetFetch versions that take one group, and have an error code for it. */
+    MIN_FETCH_VERSION = 2,
+    MAX_FETCH_VERSION = 7,
+    STABLE_FETCH_VERSION = 7, /* The first that reveals a pending commit (KIP-447). */
+    MIN_METADATA_VERSION = 4  /* The first that can forbid the creation of the topic. */
 };
 
 struct waiter {
@@ -117,16 +118,13 @@ static void on_committed(void *ctx, const struct action_response *response)
 }
 
 /* Returns the only partition of the response, or else one with only an error. */
-static struct offset_fetch_response_group_partition
-find_offset(const struct offset_fetch_response *r)
+static struct offset_fetch_response_partition find_offset(const struct offset_fetch_response *r)
 {
-    const struct offset_fetch_response_group *g = r->groups.count == 1 ? r->groups.items : NULL;
-    enum kafka_error code = g != NULL ? g->error_code : KAFKA_NONE;
-    if (g != NULL && code == KAFKA_NONE && g->topics.count == 1 &&
-        g->topics.items->partitions.count == 1) {
-        return *g->topics.items->partitions.items;
+    enum kafka_error code = r->error_code;
+    if (code == KAFKA_NONE && r->topics.count == 1 && r->topics.items->partitions.count == 1) {
+        return *r->topics.items->partitions.items;
     }
-    return (struct offset_fetch_response_group_partition){
+    return (struct offset_fetch_response_partition){
         .error_code = code != KAFKA_NONE ? code : KAFKA_UNKNOWN_SERVER_ERROR};
 }
 
@@ -138,7 +136,7 @@ static void on_offset(void *ctx, const struct client_result *result)
         end_round(w, result->error_message);
         return;
     }
-    struct offset_fetch_response_group_partition p = find_offset(result->response);
+    struct offset_fetch_response_partition p = find_offset(result->response);
     int64_t committed = p.committed_offset < 0 ? MODEL_NONE : p.committed_offset;
     if (p.error_code != KAFKA_NONE) {
         end_round(w,
@@ -161,17 +159,26 @@ static void on_offset(void *ctx, const struct client_result *result)
     }
 }
 
+static const void *adapt_fetch(void *ctx, int16_t version)
+{
+    struct waiter *w = ctx;
+    w->fetch_body->require_stable = version >= STABLE_FETCH_VERSION;
+    return w->fetch_body;
+}
+
 static void read_offset(struct waiter *w)
 {
     struct client_request request =
         client_request_of(WIRE_OFFSET_FETCH, w->fetch_body, ADMIN_TIMEOUT_MS, on_offset, w);
+    request.build_body = adapt_fetch;
     request.min_version = MIN_FETCH_VERSION;
     request.max_version = MAX_FETCH_VERSION;
     admin_client_send(w->step->client, cluster_coordinator(w->options.group), &request);
 }
 
 /* The group's offset does not reveal a recreated topic: it may be none or 0 in both. The commit
- * names the topic, so it would pass over new records of which there is no copy. */
+ * names the topic, so it would pass over new records of which there is no copy. A cluster without
+ * topic ids (KIP-516) cannot reveal that. */
 static void on_topic(void *ctx, const struct client_result *result)
 {
     struct waiter *w = ctx;
@@ -255,14 +262,10 @@ static struct offset_fetch_request *build_fetch(struct admin_request *r, const c
                                                 const struct action_row *row)
 {
     ADMIN_BODY(r, offset_fetch_request, body);
-    struct offset_fetch_request_group *g = ADMIN_ARRAY(r, body->groups, 1);
-    struct offset_fetch_request_group_topic *t = ADMIN_ARRAY(r, g->topics, 1);
-    g->group_id = wire_str(group);
-    g->member_id = WIRE_STR_NULL;
-    g->member_epoch = -1;
+    struct offset_fetch_request_topic *t = ADMIN_ARRAY(r, body->topics, 1);
+    body->group_id = wire_str(group);
     t->name = wire_str(row->topic);
     *ADMIN_ARRAY(r, t->partition_indexes, 1) = row->partition;
-    body->require_stable = true;
     return body;
 }
 

@@ -32,6 +32,11 @@ ACTION_KIND(action_balance_leaders) = {
 static bool await_sizes(struct action_plan *plan, const struct model *m)
 {
     FOR_EACH(b, m->brokers, m->broker_count) {
+        if (b->alive && !model_known(b->size_bytes) && m->parts[MODEL_LOG_DIRS].is_unsupported) {
+            text_add(plan->notice, "Cannot balance: the cluster does not report the sizes of its "
+                                   "replicas (DescribeLogDirs).");
+            return true;
+        }
         if (b->alive && !model_known(b->size_bytes)) {
             plan->pending = b->size_bytes != MODEL_DENIED;
             text_add(plan->notice,

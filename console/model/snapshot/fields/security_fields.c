@@ -9,11 +9,15 @@ static struct field_value list_entities(const struct field_source *at)
 {
     const struct security_entry *e = at->item;
     struct field_value entities = {0};
-    for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        const char *name = e->entity[i];
+    /* Only the entry's name, "quota TYPE=NAME... KEY", also has the types that Kafka lacks. */
+    for (char *rest = arena_strdup(at->arena, e->name); rest != NULL;) {
+        char *name = strsep(&rest, " ");
+        const char *word = strsep(&name, "=");
         if (name != NULL) {
+            const struct quota_entity_info *known =
+                ARRAY_FIND(info, quota_entities, QUOTA_ENTITIES, str_equal(info->word, word));
             struct field_entry *entry = value_append(at->arena, &entities);
-            entry->name = quota_entities[i].type;
+            entry->name = known != NULL ? known->type : word;
             entry->text = strcmp(name, "*") == 0 ? NULL : security_unescape(at->arena, name);
         }
     }
