@@ -78,21 +78,29 @@ class Process:
 
 @dataclasses.dataclass(frozen=True)
 class KafkaWithZooKeeper(Kafka):
-    """The release that zookeeper/pom.xml names."""
+    """The oldest release that the console supports."""
     defaults: tuple = ()
 
     def java(self, *args):
-        return java(*args, jars=maven_jars('zookeeper'))
+        return java(*args, jars=maven_jars('old_kafka', '-Dkafka.version=2.8.2'))
 
     def needs_format(self, node):
         return False
 
     def is_ready(self, node):
         # The controller tells the broker about itself only after the start.
-        return 'KafkaServer id=1] started' in node.log() and bool(call(node, 'Metadata', 4, Topics=[])['Brokers'])
+        return 'KafkaServer id=%d] started' % node.node_id in node.log() and bool(call(node, 'Metadata', 4, Topics=[])['Brokers'])
 
 
-KAFKA_2_8 = KafkaWithZooKeeper()
+@dataclasses.dataclass(frozen=True)
+class Kafka3(Kafka):
+    """The last release before 4.0, with KRaft."""
+
+    def java(self, *args):
+        return java(*args, jars=maven_jars('old_kafka', '-Dkafka.version=3.9.2'))
+
+
+KAFKA_2_8, KAFKA_3_9 = KafkaWithZooKeeper(), Kafka3()
 SOURCES = {'kafka': KAFKA, 'kafka-2.8': KAFKA_2_8, 'barnabas': THIS_BUILD}
 
 
@@ -108,6 +116,14 @@ def new_node(software, *settings):
     Process('zookeeper', node.root, software.java('org.apache.zookeeper.server.ZooKeeperServerMain', config))
     node.settings += ['broker.id=1', 'listeners=PLAINTEXT://' + node.address, 'zookeeper.connect=127.0.0.1:%d' % port,
                       'zookeeper.connection.timeout.ms=%d' % (TIMEOUT_S * 1000)]
+    return node
+
+
+def new_zookeeper_peer(first, broker_id):
+    """Returns another broker for the cluster of `first`, which runs Kafka 2.8, stopped."""
+    node = Broker(*first.settings, software=KAFKA_2_8)
+    node.node_id = broker_id
+    node.settings += ['broker.id=%d' % broker_id, 'listeners=PLAINTEXT://' + node.address]
     return node
 
 
