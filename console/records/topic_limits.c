@@ -45,6 +45,10 @@ enum kafka_error topic_limits_read(const struct describe_configs_response *respo
         strstr(text, "delete") != NULL ? config_limit(topic, "retention.bytes") : INT64_MAX;
     out->before_max_ms = config_limit(topic, "message.timestamp.before.max.ms");
     out->after_max_ms = config_limit(topic, "message.timestamp.after.max.ms");
+    /* Before KIP-937, one setting limited both directions. Until 4.0 it is their default. */
+    int64_t difference_ms = config_limit(topic, "message.timestamp.difference.max.ms");
+    out->before_max_ms = out->before_max_ms == INT64_MAX ? difference_ms : out->before_max_ms;
+    out->after_max_ms = out->after_max_ms == INT64_MAX ? difference_ms : out->after_max_ms;
     out->max_message_bytes = config_limit(topic, "max.message.bytes");
     out->uses_append_time =
         strcmp(config_value(topic, "message.timestamp.type", text), "LogAppendTime") == 0;

@@ -210,6 +210,8 @@ struct writer {
     const struct dead_letters *letters;
     struct dead_letter_counts *counts;
     struct admin_request creation;
+    struct admin_request old_creation; /* The second attempt, for Kafka before 3.6. */
+    bool uses_old_settings;
     bool has_created_topic;
     struct range_scan *scan;
     struct record_producer *producer;
@@ -227,6 +229,7 @@ static void release_writer(void *data)
 {
     struct writer *w = data;
     admin_request_free(&w->creation);
+    admin_request_free(&w->old_creation);
     range_scan_free(w->scan);
     record_producer_free(w->producer);
     FOR_EACH(item, w->items, w->count) {
@@ -371,12 +374,20 @@ static void read_source(struct writer *w)
     w->scan = range_scan_new(&options, &events, w);
 }
 
+static void create_topic(struct writer *w);
+
 static void on_created(void *ctx, const struct action_response *response)
 {
     struct writer *w = ctx;
     w->has_created_topic = response->error == ERR_NONE && response->code == KAFKA_NONE;
     if (w->has_created_topic) {
         read_source(w);
+        return;
+    }
+    if (response->code == KAFKA_INVALID_CONFIG && !w->uses_old_settings &&
+        strstr(response->message, "Unknown topic config name: message.timestamp.") != NULL) {
+        w->uses_old_settings = true;
+        create_topic(w);
         return;
     }
     /* A topic that another client has just created may be compacted, so that is a failure too. */
@@ -403,16 +414,18 @@ static void create_topic(struct writer *w)
         {"retention.ms", "-1"},
         {"retention.bytes", "-1"},
         {"message.timestamp.type", "CreateTime"},
-        {"message.timestamp.before.max.ms",
+        {"max.message.bytes", arena_printf(&r->arena, "%" PRId64, d->limits.max_message_bytes)},
+        /* Before KIP-937, one setting limited timestamps in both directions. */
+        {w->uses_old_settings ? "message.timestamp.difference.max.ms"
+                              : "message.timestamp.before.max.ms",
          arena_printf(&r->arena, "%" PRId64, d->limits.before_max_ms)},
         {"message.timestamp.after.max.ms",
-         arena_printf(&r->arena, "%" PRId64, d->limits.after_max_ms)},
-        {"max.message.bytes", arena_printf(&r->arena, "%" PRId64, d->limits.max_message_bytes)}};
-    admin_request_init(&w->creation, r->client, r->plan, r->batch, on_created, w);
+         arena_printf(&r->arena, "%" PRId64, d->limits.after_max_ms)}};
+    int count = (int)ARRAY_LENGTH(configs) - w->uses_old_settings;
+    struct admin_request *creation = w->uses_old_settings ? &w->old_creation : &w->creation;
+    admin_request_init(creation, r->client, r->plan, r->batch, on_created, w);
     resource_requests_create_topics(
-        &w->creation,
-        &(struct resource_change){d->topic, 1, d->new_replicas, {configs, ARRAY_LENGTH(configs)}},
-        1);
+        creation, &(struct resource_change){d->topic, 1, d->new_replicas, {configs, count}}, 1);
 }
 
 void dead_letters_write(struct admin_request *r, const struct action_host *host,
