@@ -1,19 +1,23 @@
 """A mirror topic keeps what its source keeps, and applications meet the source's rules afterwards."""
 
 import re
+import socketserver
+import threading
 import time
 
 import pytest
 
-from tests.integration.mirror_fixture import EARLIEST, Side
+from tests.integration.mirror_fixture import EARLIEST, Console, Side
 from tests.integration.test_mirror import Pair
 from tests.support.cluster import wait_for
+from tests.support.protocol_codec import Reader, find_api
 from tests.support.record_batch_builder import batch_of
 
 pytestmark = pytest.mark.needs('kcat')
 slow = pytest.mark.slow
 
 HOUR_MS = 3600000
+INCIDENTS = 'incomplete', 'retrying'
 EAGER_CLEANUP = 'log.retention.check.interval.ms=200', 'log.initial.task.delay.ms=0', 'log.cleaner.backoff.ms=200'
 ACLS = (
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -124,6 +128,10 @@ def test_a_refused_retention_is_an_incident_and_costs_no_record(pair):
     mirror.wait_log(
         'refused.both is not mirrored completely: the copy removes records that the source keeps.*retention.ms=32400000'
     )
+    for topic in topics[:2]:
+        mirror.until(
+            'an incident', lambda topic=topic: pair.destination.requests.reports()[topic, 0].state in INCIDENTS
+        )
     pair.wait_for_report(mirror, 'refused.size', 'following', 'refuses max.message.bytes=3000000')
     assert pair.destination.topic_settings('refused.size')['retention.ms'] == str(9 * HOUR_MS)
     assert 'removes records that the source keeps' in pair.promote('refused.both', status=1)
@@ -235,3 +243,40 @@ def test_settings_that_the_source_refuses_to_describe_are_reported(pair):
     )
     mirror = pair.run('secret.*')
     pair.wait_for_report(mirror, 'secret.old', 'retrying', 'grant the mirror DescribeConfigs')
+
+
+class ListingSource(socketserver.StreamRequestHandler):
+    """Lists one topic, and closes the connection at any other request."""
+
+    def handle(self):
+        apis = {api.key: api for api in map(find_api, ('ApiVersions', 'Metadata'))}
+        while frame := self.rfile.read(int.from_bytes(self.rfile.read(4))):
+            reader = Reader(frame)
+            api, version = apis.get(reader.number('int16')), reader.number('int16')
+            if api is None:
+                return
+            offered = [
+                {'ApiKey': key, 'MinVersion': 0, 'MaxVersion': 4} for key in (*apis, find_api('DescribeConfigs').key)
+            ]
+            broker = {'NodeId': 0, 'Host': '127.0.0.1', 'Port': self.server.server_address[1]}
+            topic = {'Name': 'unread', 'Partitions': [{'PartitionIndex': 0, 'LeaderId': 0}]}
+            fields = (
+                {'ApiKeys': offered}
+                if api.name == 'ApiVersions'
+                else {'Brokers': [broker], 'ClusterId': 'listing', 'Topics': [topic]}
+            )
+            response = frame[4:8] + api.response.encode(fields, version)
+            self.wfile.write(len(response).to_bytes(4) + response)
+
+
+@slow
+def test_a_source_that_keeps_failing_to_describe_settings_is_reported(pair, cleanup):
+    server = cleanup.enter_context(socketserver.ThreadingTCPServer(('127.0.0.1', 0), ListingSource))
+    server.daemon_threads = True
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    cleanup.callback(server.shutdown)
+    source = f'127.0.0.1:{server.server_address[1]}'
+    preview = Console(
+        '-b', pair.destination.bootstrap, '--timeout', '100', 'mirror', 'run', '--source', source, '--dry-run'
+    )
+    assert 'unread cannot be mirrored: cannot read its settings on the source' in preview.finish(1)
