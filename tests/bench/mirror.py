@@ -31,6 +31,7 @@ import os
 import re
 import select
 import statistics
+import struct
 import subprocess
 import sys
 import time
@@ -48,6 +49,7 @@ from tests.support.downloads import mirror_maker_jars
 from tests.support.java import java
 from tests.support.programs import BARNABAS
 from tests.support.record_batch_builder import batch_of
+from tests.support.retrying_client import split_batches
 from tests.support.software import THIS_BUILD, Barnabas
 
 os.environ.setdefault('TMPDIR', '/var/tmp')  # /tmp is often in memory.
@@ -192,6 +194,19 @@ def start_destinations(build):
             for program, software in ((os.path.abspath(build + '/console/barnabas'), other), (BARNABAS, THIS_BUILD))]
 
 
+def count_bytes(requests, key, offset, end):
+    """Returns the size of a partition's batches between two offsets. The size of its files lags behind the journal."""
+    size = 0
+    while offset < end:
+        topics = [dict(Topic=key[0], Partitions=[dict(Partition=key[1], FetchOffset=offset, PartitionMaxBytes=1 << 20)])]
+        row = requests.conn().call('Fetch', 11, ReplicaId=-1, MaxBytes=1 << 20, Topics=topics)['Responses'][0]['Partitions'][0]
+        assert row['ErrorCode'] == 0
+        for batch in split_batches(row['Records']):
+            size += len(batch) if offset < end else 0
+            offset = sum(struct.unpack_from('>q15xi', batch)) + 1
+    return size
+
+
 def measure_idle(build, seconds=300):
     source = Side(1, *SINGLE_NODE, software=BENCHMARK_KAFKA).start()
     topics = ['idle.%d' % number for number in range(IDLE_TOPICS)]
@@ -207,20 +222,20 @@ def measure_idle(build, seconds=300):
         mirror = Console('-b', destination.bootstrap, 'mirror', 'run', '--source', 'source', program=program,
                          contexts='[source]\nbootstrap.servers = %s\nsocks5 = %s\n' % (source.bootstrap, proxy.address))
         mirror.until('the copy', lambda: 'up to date with %d topics' % IDLE_TOPICS in mirror.log(), 300)
-        mirror.until('the offsets', lambda: all(destination.requests.offsets(group) == offsets for group, offsets in groups.items()), 300)
-        sides.append((destination, proxy))
+        for group, offsets in groups.items():
+            mirror.until('the offsets', lambda: destination.requests.offsets(group) == offsets, 300)
+        sides.append((destination, proxy, mirror))
 
     def count():
-        return [(sum(map(os.path.getsize, glob.glob(destination.brokers[0].data + '/__consumer_offsets-*/*.log'))), len(proxy.keys))
-                for destination, proxy in sides]
+        return [(destination.requests.ends('__consumer_offsets'), len(proxy.keys)) for destination, proxy, _ in sides]
     time.sleep(SETTLE_S)
     before = count()
     time.sleep(seconds)
     after = count()
     megabytes, rates = [], []
-    for name, (destination, proxy), (size, first), (later_size, end) in zip(('other', 'this'), sides, before, after):
-        assert {report.state for report in destination.requests.reports().values()} == {'following'}
-        megabytes.append((later_size - size) * 86400 / seconds / 1e6)
+    for name, (destination, proxy, mirror), (starts, first), (ends, end) in zip(('other', 'this'), sides, before, after):
+        assert starts != ends and {report.state for report in destination.requests.reports().values()} == {'following'}, mirror.log()[-2000:]
+        megabytes.append(sum(count_bytes(destination.requests, key, starts[key], ends[key]) for key in ends) * 86400 / seconds / 1e6)
         rates.append((end - first) / seconds)
         print('requests a second, %s: %s' % (name, ', '.join(
             '%s %.1f' % (API_NAMES.get(key, 'API %d' % key), count / seconds) for key, count in collections.Counter(proxy.keys[first:end]).most_common())))
