@@ -146,6 +146,23 @@ static bool take_optional_number(const char **text, const char *prefix, int64_t 
     return !starts_with(*text, prefix) || take_number(text, prefix, max, out);
 }
 
+/* A later release may add numbers before the two texts. */
+static bool take_texts(const char *text, struct mirror_report *out)
+{
+    const char *differences = strstr(text, DIFFERENCES_PREFIX);
+    const char *rest = strchr(text, ';');
+    if (rest == NULL) {
+        return false;
+    }
+    if (differences != NULL && differences < rest) {
+        differences += strlen(DIFFERENCES_PREFIX);
+        memcpy(out->differences, differences,
+               MIN((size_t)(rest - differences), sizeof out->differences - 1));
+    }
+    snprintf(out->text, sizeof out->text, "%s", rest + 1);
+    return true;
+}
+
 bool mirror_report_parse(const char *text, struct mirror_report *out)
 {
     const int64_t max = INT64_C(1) << 62;
@@ -177,19 +194,7 @@ bool mirror_report_parse(const char *text, struct mirror_report *out)
     if (out->state == MIRROR_INCOMPLETE && incomplete != 1) {
         out->state = MIRROR_RETRYING;
     }
-    /* A later release may add numbers before these two. */
-    const char *differences = strstr(text, DIFFERENCES_PREFIX);
-    const char *rest = strchr(text, ';');
-    if (rest == NULL) {
-        return false;
-    }
-    if (differences != NULL && differences < rest) {
-        differences += strlen(DIFFERENCES_PREFIX);
-        memcpy(out->differences, differences,
-               MIN((size_t)(rest - differences), sizeof out->differences - 1));
-    }
-    snprintf(out->text, sizeof out->text, "%s", rest + 1);
-    return true;
+    return take_texts(text, out);
 }
 
 bool mirror_report_is_repetition(const struct mirror_report *a, const struct mirror_report *b)

@@ -274,6 +274,16 @@ static enum kafka_error check_mirrored_offset(const struct commit *commit,
                : KAFKA_NONE;
 }
 
+/* Returns true if the offset is a mirror's report that need not be written. A request's first one
+ * is always written, so that a replaced coordinator fails the request. */
+static bool keep_repeated_report(const struct commit *commit, const struct image_topic *topic,
+                                 const struct committed_offset *old, struct wire_str metadata)
+{
+    return commit->mirror != NULL && commit->error == KAFKA_NONE && commit->records.count > 0 &&
+           wire_str_is(commit->group_id, MIRROR_REPORT_GROUP) &&
+           mirror_reports_keep_repetition(commit->service, topic, old, metadata);
+}
+
 /* An admin tool may be importing offsets with the leader epochs of another cluster. */
 static enum kafka_error check_position(const struct commit *commit, const struct image_topic *topic,
                                        int32_t partition, int64_t offset, int32_t leader_epoch)
@@ -312,12 +322,9 @@ static enum kafka_error add_offset(struct commit *commit, const struct image_top
     const struct committed_offset *old = find_offset(commit, key.topic, partition);
     if (commit->mirror != NULL) {
         RETURN_IF_ERROR(check_mirrored_offset(commit, topic, old, now_ms));
-        /* The first report is always written, so that a replaced coordinator fails the request. */
-        if (commit->error == KAFKA_NONE && commit->records.count > 0 &&
-            wire_str_is(commit->group_id, MIRROR_REPORT_GROUP) &&
-            mirror_reports_keep_repetition(commit->service, topic, old, metadata)) {
-            return KAFKA_NONE;
-        }
+    }
+    if (keep_repeated_report(commit, topic, old, metadata)) {
+        return KAFKA_NONE;
     }
     RETURN_IF_ERROR(check_position(commit, topic, partition, offset, leader_epoch));
     if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, old, topic, metadata)) {
