@@ -71,14 +71,14 @@ def read_copy(requests, topic, partition, offset):
     return records
 
 
-def share_offsets(requests, group):
-    """Returns {(topic, partition): start offset}."""
+def describe_share_group(requests, group):
+    """Returns {(topic, partition): (start offset, lag)}."""
 
     def attempt():
         error, node_id = requests.conn().find_coordinator(group)
         require_success(error)
         (row,) = requests.conn(node_id).call(
-            'DescribeShareGroupOffsets', 0, Groups=[{'GroupId': group, 'Topics': None}]
+            'DescribeShareGroupOffsets', 1, Groups=[{'GroupId': group, 'Topics': None}]
         )['Groups']
         require_success(row['ErrorCode'], GROUP_ID_NOT_FOUND)
         rows = {
@@ -88,9 +88,13 @@ def share_offsets(requests, group):
         }
         for item in rows.values():
             require_success(item['ErrorCode'])
-        return {key: item['StartOffset'] for key, item in rows.items() if item['StartOffset'] >= 0}
+        return {key: (item['StartOffset'], item['Lag']) for key, item in rows.items() if item['StartOffset'] >= 0}
 
     return requests.retry(attempt)
+
+
+def share_offsets(requests, group):
+    return {key: start for key, (start, _) in describe_share_group(requests, group).items()}
 
 
 class OffsetHistory:

@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.console import socks_proxy
-from tests.integration.mirror_audit import Audit, OffsetHistory, share_offsets
+from tests.integration.mirror_audit import Audit, OffsetHistory, describe_share_group, share_offsets
 from tests.integration.mirror_fixture import Console, Producer, Requests, Side
 from tests.support import resources
 from tests.support.cluster import wait_for
@@ -393,6 +393,12 @@ class Drill:
             assert further.process.poll() is None, further.log()
             further.close()
 
+    def has_start_offsets(self):
+        """A share group without lag starts at the end, even if the source has stored an earlier start offset."""
+        ends, described = self.source.requests.ends(*TOPICS), describe_share_group(self.source.requests, SHARE_GROUP)
+        copied = share_offsets(self.destination.requests, SHARE_GROUP)
+        return copied == {key: ends[key] if lag == 0 else start for key, (start, lag) in described.items()}
+
     def compare(self):
         source, destination = self.source.requests, self.destination.requests
         with self.traffic.pause(), self.worker.lock:
@@ -409,7 +415,7 @@ class Drill:
                     assert copy == original
                     assert found == self.traffic.records[topic]
             self.until('equal offsets', lambda: all(destination.offsets(group) == source.offsets(group) for group in GROUPS))
-            self.until('equal start offsets', lambda: share_offsets(destination, SHARE_GROUP) == share_offsets(source, SHARE_GROUP))
+            self.until('equal start offsets', self.has_start_offsets)
             self.until('every partition is following', lambda: {key: (report.state, report.copied_end) for key, report in destination.reports().items()}
                        == {key: ('following', end) for key, end in source.ends(*TOPICS).items()})
             self.wait_for_state('*', 'following')
