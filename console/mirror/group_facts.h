@@ -38,7 +38,7 @@ struct mirror_group_facts {
     int32_t holder_partition;
     enum hold_cause hold_cause;
     bool has_stored_copy; /* The destination has offsets of it, however old they are. */
-    const char *text; /* The cause and the remedy, or "" for the first two states. */
+    const char *text;     /* The cause and the remedy, or "" for the first two states. */
 };
 
 struct mirror_groups_facts {

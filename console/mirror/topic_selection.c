@@ -55,7 +55,9 @@ enum err mirror_selection_parse_exclusions(const char *list, struct arena *arena
 bool mirror_selection_includes(const char *const *patterns, int pattern_count,
                                const struct mirror_patterns *exclusions, const char *name)
 {
-    if (ARRAY_ANY(pattern, exclusions->items, exclusions->count, fnmatch(*pattern, name, 0) == 0)) {
+    bool is_excluded =
+        ARRAY_ANY(pattern, exclusions->items, exclusions->count, fnmatch(*pattern, name, 0) == 0);
+    if (is_excluded) {
         return false;
     }
     if (starts_with(name, "__") || starts_with(name, "_confluent") ||

@@ -170,7 +170,12 @@ def test_a_group_waits_only_for_the_topics_that_its_users_may_read_or_write(pair
     source.command('acl', 'delete', 'billing', 'write', 'topic:acl.invoices', '--confirm', 'cluster')
     source.command('acl', 'create', 'auditor', 'read', 'topic:acl.invoices')
     mirror.until('the text of the wait', lambda: 'barnabas mirror failover acl.invoices' in mirror.log(), 120)
-    mirror.until('the status', lambda: 'wait for acl.invoices-0, which has stopped (one of 2 groups' in str(destination.console('mirror list')))
+    mirror.until(
+        'the status',
+        lambda: (
+            'wait for acl.invoices-0, which has stopped (one of 2 groups' in str(destination.console('mirror list'))
+        ),
+    )
     assert not destination.requests.offsets('acl.billing') and not destination.requests.offsets('acl.unknown')
 
     pair.mirror('failover', 'acl.invoices', '--confirm', 'acl.invoices').finish()

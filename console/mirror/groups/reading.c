@@ -87,10 +87,12 @@ static void take_destination_offsets(struct mirror *m, const struct reading *r)
     struct sampled_group *group = r->group;
     group->stored = r->offsets;
     group->has_stored_copy = r->offsets.count > 0 && (r->lacks_an_epoch || group->is_share);
-    if (!group->keeps_own_offsets &&
+    bool lacks_a_copy =
+        !group->keeps_own_offsets &&
         ARRAY_ANY(o, group->copied.items, group->copied.count,
                   o->offset >= 0 && groups_samples_topic(m, m->partitions[o->slot]->topic) &&
-                      !offset_set_contains(&r->offsets, o))) {
+                      !offset_set_contains(&r->offsets, o));
+    if (lacks_a_copy) {
         groups_forget_copy(m, group);
     }
 }
