@@ -1,5 +1,5 @@
 /* The health conditions that a node detects itself and lists in DescribeStatistics. Each has a row
- * in console/model/health/health_conditions.c, whose alert rules use the same thresholds. */
+ * in console/core/health/health_conditions.c, whose alert rules use the same thresholds. */
 #pragma once
 
 #include "common/base/prelude.h"

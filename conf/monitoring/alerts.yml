@@ -1,4 +1,4 @@
-# Prometheus alert rules for Barnabas, generated from console/model/health/health_conditions.c.
+# Prometheus alert rules for Barnabas, generated from console/core/health/health_conditions.c.
 # Give each cluster its own job, with a name that begins with "barnabas".
 groups:
   - name: barnabas

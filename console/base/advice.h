@@ -23,7 +23,7 @@ char *advice_name(const char *name, char out[TEXT_MAX]);
  * is cut short could name another object. */
 void advice_add(char out[TEXT_MAX], const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The kinds of remedy that are right without any condition that only the operator can check. Each
- * has preconditions, which console/model/text/cause_actions.c checks. No kind may skip, mute or
+ * has preconditions, which console/core/text/cause_actions.c checks. No kind may skip, mute or
  * delete anything. */
 enum advice_action_kind {
     ADVICE_NO_ACTION,

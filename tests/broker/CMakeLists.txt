@@ -1,6 +1,6 @@
 # This test also links a part of the console, which has some function names in common with the broker.
 unit_tests(test_store_recovery TESTS test_store_recovery
-  SOURCES tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv console_cluster)
+  SOURCES tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv console_poller)
 
 # This test runs its own program under Valgrind, which cannot run a sanitizer build. tests/long.sh exhaustive runs it.
 if(NOT BARNABAS_SANITIZE)

@@ -10,7 +10,7 @@
 #include "broker/tier/tier_internal.h"
 #include "common/wire/messages/produce.h"
 #include "common/wire/messages/purge_backup.h"
-#include "console/cluster/stored_copies.h"
+#include "console/core/poller/stored_copies.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 #include "tests/support/test_main.h"

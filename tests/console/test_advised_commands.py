@@ -13,7 +13,7 @@ import pytest
 
 from tests.support.programs import CONSOLE_DRIVER, ROOT
 
-COMMAND_TABLE = (ROOT / 'console/app/command_table.c').read_text()
+COMMAND_TABLE = (ROOT / 'console/core/app/command_table.c').read_text()
 NOUNS = frozenset(re.findall(r'\{"([a-z-]+)", "', re.search(r'nouns\[\] = (.*?)\};', COMMAND_TABLE, re.DOTALL)[1]))
 C_TOKEN = re.compile(
     r"""/\*.*?\*/ | //[^\n]* | '(?:\\.|[^'\\])*'  # Comments and characters may contain quotes.
@@ -31,25 +31,25 @@ PLACEHOLDER = '\N{HORIZONTAL ELLIPSIS}'
 # These strings advise nothing, or take the whole name from the table of commands.
 NOT_ADVICE = {
     'broker/log/format/checked_file.c': ['barnabas copy, crc '],
-    'console/model/recording/file_format.h': ['barnabas tape13\\n'],
-    'console/app/commands/bundle_parts.c': ['barnabas --format %s %s'],
+    'console/core/recording/file_format.h': ['barnabas tape13\\n'],
+    'console/features/bundle/bundle_parts.c': ['barnabas --format %s %s'],
     'common/base/credentials_summary.h': ['barnabas '],
-    'console/app/action_steps.c': [': barnabas '],
-    'console/app/help_text.c': [
+    'console/core/app/action_steps.c': [': barnabas '],
+    'console/core/app/help_text.c': [
         'Usage: barnabas %s',
         '   or: barnabas %s %s\\n',
         '\\nExample:\\n  barnabas %.*s %s\\n',
         'Usage: barnabas %s VERB [ARGUMENTS] [OPTIONS]\\n\\n',
         '\\nFor options and an example, see barnabas %s VERB --help.\\n',
     ],
-    'console/app/options.c': ['--%s does not apply to %s; see barnabas %s --help'],
+    'console/core/app/options.c': ['--%s does not apply to %s; see barnabas %s --help'],
     'console/base/advice.c': ['barnabas ', ': barnabas ', '`barnabas '],
     'console/main.c': ['barnabas %s\\n'],
-    'console/model/snapshot/groups/group_diagnosis.c': ['barnabas '],
-    'console/ui/command_line.c': ['barnabas ', 'run this command in a shell: barnabas %s'],
-    'console/ui/menu.c': ['the command would be too long; run barnabas %s in a shell'],
-    'console/ui/row_actions.c': ['barnabas '],
-    'console/ui/status_bars.c': ['barnabas %s'],
+    'console/core/snapshot/groups/group_diagnosis.c': ['barnabas '],
+    'console/core/ui/command_line.c': ['barnabas ', 'run this command in a shell: barnabas %s'],
+    'console/core/ui/menu.c': ['the command would be too long; run barnabas %s in a shell'],
+    'console/core/ui/row_actions.c': ['barnabas '],
+    'console/core/ui/status_bars.c': ['barnabas %s'],
 }
 # These states and formats in the documents only look like commands.
 NOT_COMMANDS = {'topic missing', 'partition unavailable', 'topic partition offset', 'copy, crc XXXXXXXX'}

@@ -355,7 +355,7 @@ def command_line(name, row):
 
 class Table(unittest.TestCase):
     def test_every_action_has_a_row(self):
-        source = (ROOT / 'console/app/command_table.c').read_text()
+        source = (ROOT / 'console/core/app/command_table.c').read_text()
         actions = re.findall(r'\{"([a-z -]+)",(?:(?!\{").)*?\.action = ', source, re.DOTALL)
         self.assertEqual(len(actions), source.count('.action = '))
         self.assertEqual(sorted(name for name in actions if not name.endswith(' --off')), sorted(ACTIONS))  # Those have a verb too.

@@ -73,18 +73,18 @@ fuzz_target(fuzz_remote_record SOURCES fuzz_remote_record.c USES tier_metadata)
 fuzz_target(fuzz_avro SOURCES fuzz_avro.c USES console_records)
 fuzz_target(fuzz_protobuf SOURCES fuzz_protobuf.c USES console_records PkgConfig::JANSSON)
 fuzz_target(fuzz_json_schema SOURCES fuzz_json_schema.c USES console_records PkgConfig::JANSSON)
-fuzz_target(fuzz_record_decoder SOURCES fuzz_record_decoder.c ../../console/app/records/record_input.c ../../console/app/records/record_output.c
+fuzz_target(fuzz_record_decoder SOURCES fuzz_record_decoder.c ../../console/features/records/commands/record_input.c ../../console/features/records/commands/record_output.c
             USES console_records console_term PkgConfig::JANSSON PkgConfig::OPENSSL)
 target_link_options(fuzz_record_decoder PRIVATE -Wl,--wrap=schema_registry_new,--wrap=schema_registry_free,--wrap=schema_registry_fetch)
 fuzz_target(fuzz_recording SOURCES fuzz_recording.c USES console_recording console_model base)
 fuzz_target(fuzz_connect SOURCES fuzz_connect.c USES console_responses console_recording PkgConfig::JANSSON)
 fuzz_target(fuzz_security_command SOURCES fuzz_security_command.c USES console_model base)
-fuzz_target(fuzz_operator_files SOURCES fuzz_operator_files.c USES console_app base)
+fuzz_target(fuzz_operator_files SOURCES fuzz_operator_files.c USES console_features base)
 fuzz_target(fuzz_client_auth SOURCES fuzz_client_auth.c USES console_config sasl_client base)
 fuzz_target(fuzz_regex SOURCES fuzz_regex.c USES regex)
 fuzz_target(fuzz_telemetry SOURCES fuzz_telemetry.c USES telemetry)
 fuzz_target(fuzz_policy_rule SOURCES fuzz_policy_rule.c USES controller)
-fuzz_target(fuzz_registry SOURCES fuzz_registry.c USES console_cluster PkgConfig::JANSSON)
+fuzz_target(fuzz_registry SOURCES fuzz_registry.c USES console_poller PkgConfig::JANSSON)
 set(handler_steps handler_steps.c client_requests.c message_edits.c step_mutator.c ../broker/generated_requests.c
     ../broker/populated_broker_fixture.c ../broker/single_broker_fixture.c)
 fuzz_target(fuzz_handler_sequences SOURCES fuzz_handler_sequences.c ${handler_steps} USES fuzz_forked server simenv PkgConfig::CMOCKA)
@@ -94,5 +94,5 @@ fuzz_target(fuzz_login SOURCES fuzz_login.c persistent_runs.c ../broker/single_b
             USES fuzz_untraced server simenv PkgConfig::CMOCKA)
 target_link_options(fuzz_login PRIVATE -Wl,--wrap=request_dispatch)
 fuzz_target(fuzz_console_responses SOURCES fuzz_console_responses.c console_commands.c message_edits.c step_mutator.c
-            ../console/simulation/environment.c USES fuzz_untraced console_app build_version console_environment test_rng)
+            ../console/simulation/environment.c USES fuzz_untraced console_features build_version console_environment test_rng)
 target_link_options(fuzz_console_responses PRIVATE -Wl,--wrap=fsync,--wrap=session_open,--wrap=session_close)

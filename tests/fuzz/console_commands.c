@@ -3,10 +3,10 @@
 #include <ftw.h>
 #include <signal.h>
 
-#include "console/app/commands.h"
-#include "console/app/options.h"
-#include "console/app/output/print_view_once.h"
-#include "console/cluster/session.h"
+#include "console/core/app/commands.h"
+#include "console/core/app/options.h"
+#include "console/core/app/output/print_view_once.h"
+#include "console/core/poller/session.h"
 
 int skip_fsync(int fd) __asm__("__wrap_fsync");
 void note_session_open(struct session *s, const struct session_events *events,

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "console/records/avro_encoder.h"
-#include "console/records/avro_json.h"
-#include "console/records/avro_schema.h"
+#include "console/features/records/formats/avro_encoder.h"
+#include "console/features/records/formats/avro_json.h"
+#include "console/features/records/formats/avro_schema.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

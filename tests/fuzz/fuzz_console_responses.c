@@ -6,16 +6,16 @@
  * The input is a series of rules of STEP_BYTES. A rule has an API, the brokers and
  * polls that it spares, flags (of which only the first rule's count), and edits (see
  * message_edits.h). */
-#include "common/wire/delivery_events.h"
-#include "common/wire/statistics.h"
 #include "common/wire/batch.h"
+#include "common/wire/delivery_events.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/consumer_protocol_assignment.h"
 #include "common/wire/messages/list_offsets.h"
-#include "console/cluster/poller.h"
-#include "console/cluster/session.h"
-#include "console/model/recording/codec.h"
-#include "console/model/text/causes.h"
+#include "common/wire/statistics.h"
+#include "console/core/poller/poller.h"
+#include "console/core/poller/session.h"
+#include "console/core/recording/codec.h"
+#include "console/core/text/causes.h"
 #include "tests/console/simulation/environment.h"
 #include "tests/fuzz/console_commands.h"
 #include "tests/fuzz/message_edits.h"

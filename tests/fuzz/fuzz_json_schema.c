@@ -2,7 +2,7 @@
  *
  * The value is also checked against a second schema that negates a reference to the first. If both
  * have a verdict, they must disagree. */
-#include "console/records/json_validator.h"
+#include "console/features/records/formats/json_validator.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,12 +5,12 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
-#include "console/actions/kinds/groups/offsets_csv.h"
-#include "console/actions/kinds/json_file.h"
-#include "console/app/records/input_format.h"
-#include "console/app/records/input_splitter.h"
-#include "console/app/records/record_input.h"
-#include "console/manifest/manifest.h"
+#include "console/core/engine/json_file.h"
+#include "console/features/groups/offsets_csv.h"
+#include "console/features/manifest/manifest.h"
+#include "console/features/records/commands/input_format.h"
+#include "console/features/records/commands/input_splitter.h"
+#include "console/features/records/commands/record_input.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

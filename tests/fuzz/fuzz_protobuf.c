@@ -4,10 +4,10 @@
 #include <jansson.h>
 
 #include "common/base/assert.h"
-#include "console/records/protobuf/protobuf_pool.h"
-#include "console/records/protobuf/protobuf_text.h"
-#include "console/records/protobuf_encoder.h"
-#include "console/records/protobuf_json.h"
+#include "console/features/records/formats/protobuf_encoder.h"
+#include "console/features/records/formats/protobuf_json.h"
+#include "console/features/records/protobuf/protobuf_pool.h"
+#include "console/features/records/protobuf/protobuf_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

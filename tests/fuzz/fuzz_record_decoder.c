@@ -7,10 +7,10 @@
 #include <jansson.h>
 #include <openssl/evp.h>
 
-#include "console/app/records/record_input.h"
-#include "console/app/records/record_output.h"
-#include "console/records/record_decoder.h"
-#include "console/records/schema_registry.h"
+#include "console/features/records/commands/record_input.h"
+#include "console/features/records/commands/record_output.h"
+#include "console/features/records/formats/record_decoder.h"
+#include "console/features/records/formats/schema_registry.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,9 +6,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "console/model/health/health.h"
-#include "console/model/recording/codec.h"
-#include "console/model/snapshot/totals.h"
+#include "console/core/health/health.h"
+#include "console/core/recording/codec.h"
+#include "console/core/snapshot/totals.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -18,7 +18,7 @@ slow = pytest.mark.slow
 
 POLICY_VIOLATION = 44
 REPORT_INTERVAL_S = 5
-TOPICS_PER_PASS = 200  # As in console/mirror/topics.c.
+TOPICS_PER_PASS = 200  # As in console/features/mirror/copy/topics.c.
 INHERITED = 'log.retention.hours=1000', 'message.max.bytes=3000000', 'log.cleaner.delete.retention.ms=7200000'
 
 

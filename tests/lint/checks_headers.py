@@ -35,10 +35,10 @@ PUBLIC_HEADERS = {
     "broker/tier/reader": "remote_reader.h",
     "common/client": "cluster.h",
     "common/placement": "planner.h",
-    "console/actions/engine": "action.h",
-    "console/cluster": "poller.h",
-    "console/model/snapshot": "model.h",
-    "console/ui/views": "view.h",
+    "console/core/engine": "action.h",
+    "console/core/poller": "poller.h",
+    "console/core/snapshot": "model.h",
+    "console/core/views": "view.h",
 }
 INTERNAL_HEADERS = {
     "broker/api": "handlers.h",
@@ -51,18 +51,18 @@ INTERNAL_HEADERS = {
     "broker/tier/metadata": "internal.h",
     "common/client": "cluster_internal.h",
     "common/wire": "codec_table.h",
-    "console/actions/engine": "action_ops.h",
-    "console/cluster": "poller_internal.h",
-    "console/model/recording": "file_format.h",
+    "console/core/engine": "action_ops.h",
+    "console/core/poller": "poller_internal.h",
+    "console/core/recording": "file_format.h",
 }
 TABLE_HEADERS = {
     "broker/config": "settings_tables.h",
-    "console/app": "commands.h",
-    "console/app/commands": "../commands.h",
-    "console/app/records": "../commands.h",
-    "console/model/health": "condition_causes.h",
-    "console/model/snapshot/fields": "../fields.h",
-    "console/ui": "commands.h",
+    "console/core/app": "commands.h",
+    "console/core/app/commands": "../commands.h",
+    "console/features/records/commands": "../commands.h",
+    "console/core/health": "condition_causes.h",
+    "console/core/snapshot/fields": "../fields.h",
+    "console/core/ui": "commands.h",
 }
 
 # The files are formatted, so only a declaration or a definition at file scope starts in the first column.

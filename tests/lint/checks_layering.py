@@ -116,7 +116,7 @@ def check_layers(tree):
 
 def check_action_kinds(tree):
     for path in tree.c_files():
-        if path.startswith("console/") and not path.startswith("console/actions/kinds/"):
+        if path.startswith("console/") and not path.startswith("console/features/"):
             for number, line in tree.lines(path):
                 if KIND_TEST.search(line):
                     yield Finding("action-kind", path, number, "tests which kind an action is",

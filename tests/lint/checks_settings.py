@@ -9,7 +9,7 @@ from source_tree import COMMENT_OR_LITERAL, Finding, line_of
 
 MODULE = "broker/config/"
 TOPIC_TABLE = MODULE + "topic/topic_setting_table.h"
-CONSOLE_TABLE = "console/cluster/config/client_config.c"
+CONSOLE_TABLE = "console/client/config/client_config.c"
 GROUP_SYNONYMS = MODULE + "group_config.c"
 NOT_READERS = (MODULE + "settings_", MODULE + "validate.c", TOPIC_TABLE)
 

@@ -4,8 +4,8 @@ import re
 
 from source_tree import Finding
 
-TABLES = "console/model/snapshot/fields/"
-HEADERS = ("console/model/", "console/base/sparkline.h", "common/acl/", "common/base/disk_account.h", "common/base/disk_load.h")
+TABLES = "console/core/snapshot/fields/"
+HEADERS = ("console/core/", "console/features/", "console/base/sparkline.h", "common/acl/", "common/base/disk_account.h", "common/base/disk_load.h")
 ROW = re.compile(r"\s*\{(\d+), (AT|ARRAY|LIST)\((\w+)(?:, (\w+))?\)(?:, FIELD_(\w+))?")
 MEMBER = re.compile(r"(.*?)(\w+)(\[.*\])?", re.DOTALL)
 

@@ -7,7 +7,7 @@ from source_tree import Finding, line_of
 # A product file may have the word in its path only if the path matches the pattern.
 ALLOWED_PATHS = {
     "checkpoint": r"(offset|epoch|bootstrap|segment|journal|backup)_checkpoint",
-    "history": r"(backup|voter|lag|commit|prompt)_history|^broker/(history|env|api|docs)/|^common/(base|wire)/|^console/cluster/",
+    "history": r"(backup|voter|lag|commit|prompt)_history|^broker/(history|env|api|docs)/|^common/(base|wire)/|^console/core/poller/",
     "journal": r"^broker/log/|^console/.*change_journal",
     "timeline": r"^console/",
 }

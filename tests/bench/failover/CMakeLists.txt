@@ -1,2 +1,2 @@
 # The producer that failover.py runs. It is built with the tests, but ctest does not run it.
-program(bench_producer SOURCES producer.c USES console_cluster client wire base LINKS PkgConfig::LIBUV)
+program(bench_producer SOURCES producer.c USES console_poller client wire base LINKS PkgConfig::LIBUV)

@@ -24,7 +24,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/produce.h"
-#include "console/cluster/admin_client.h"
+#include "console/client/admin_client.h"
 
 enum { LINGER_MS = 5, BACKOFF_MS = 100, BACKOFF_LIMIT_MS = 1000, REQUEST_MS = 30000, BATCH = 1000 };
 

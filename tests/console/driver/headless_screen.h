@@ -1,7 +1,7 @@
 /* Resizes a screen from screen_open_headless(), and reads it back. */
 #pragma once
 
-#include "console/term/screen.h"
+#include "console/core/term/screen.h"
 
 void screen_resize_headless(struct screen *s, int rows, int columns);
 /* Prints the screen contents, one line per row, without trailing spaces. */

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <uv.h>
 
-#include "console/app/interactive/interactive_main_loop.h"
+#include "console/core/app/interactive/interactive_main_loop.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/console/driver/script.h"
 #include "tests/console/driver/simulated_clock.h"

@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "console/app/output/json_output.h"
-#include "console/term/screen.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/term/screen.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/console/driver/simulated_clock.h"
 

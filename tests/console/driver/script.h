@@ -14,7 +14,7 @@
 #pragma once
 
 #include "common/base/err.h"
-#include "console/ui/ui.h"
+#include "console/core/ui/ui.h"
 
 struct script;
 

@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/net/net.h"
-#include "console/cluster/config/connection_options.h"
+#include "console/client/config/connection_options.h"
 
 enum { MAX_EVENTS = 1024, BOOT_MS = 86400000 };
 

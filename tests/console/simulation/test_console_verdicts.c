@@ -13,11 +13,11 @@
 #include <sys/param.h>
 #include <cmocka.h>
 
-#include "console/app/commands.h"
-#include "console/app/output/print_view_once.h"
-#include "console/cluster/session.h"
-#include "console/model/snapshot/freshness.h"
-#include "console/model/text/causes.h"
+#include "console/core/app/commands.h"
+#include "console/core/app/output/print_view_once.h"
+#include "console/core/poller/session.h"
+#include "console/core/snapshot/freshness.h"
+#include "console/core/text/causes.h"
 #include "tests/console/simulation/environment.h"
 #include "tests/support/test_main.h"
 

@@ -63,7 +63,7 @@ def message_class(name):
 
 
 def to_protobuf_json(value, name=None):
-    """Undoes the differences that console/records/protobuf_json.h lists."""
+    """Undoes the differences that console/features/records/formats/protobuf_json.h lists."""
     if name == 'price':
         return {'value': base64.b64encode(int(value * 100).to_bytes(2, 'big', signed=True)).decode(), 'scale': 2}
     if isinstance(value, dict):
@@ -222,7 +222,7 @@ class Schemas(unittest.TestCase):
 
     def test_built_in_imports(self):
         """Every field and enum value that confluent-kafka has built in must be in builtin_imports.txt."""
-        sections = re.split(r'^file (\S+)$', (TESTS.parent / 'console/records/protobuf/builtin_imports.txt').read_text(), flags=re.M)
+        sections = re.split(r'^file (\S+)$', (TESTS.parent / 'console/features/records/protobuf/builtin_imports.txt').read_text(), flags=re.M)
         ours = dict(zip(sections[1::2], sections[2::2]))
         names = []
         _init_pool(type('Recorder', (), {'AddSerializedFile': lambda self, data: names.append(data)})())

@@ -1,7 +1,7 @@
-#include "console/actions/engine/partition_requests.h"
-#include "console/model/text/command.h"
+#include "console/core/engine/broker_load.h"
+#include "console/core/engine/partition_requests.h"
+#include "console/core/text/command.h"
 #include "tests/unit/console/action_fixture.h"
-#include "console/actions/engine/broker_load.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

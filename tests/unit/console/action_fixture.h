@@ -2,9 +2,9 @@
  * temporary state directory and a fake admin client. */
 #pragma once
 
-#include "console/actions/engine/admin_request.h"
-#include "console/ui/action_panel.h"
-#include "console/cluster/admin_client.h"
+#include "console/client/admin_client.h"
+#include "console/core/engine/admin_request.h"
+#include "console/core/ui/action_panel.h"
 
 /* Timestamps of the steps of a test, in chronological order. */
 enum {

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
 #include "tests/unit/console/action_fixture.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
 
 void bulk_init(struct cluster_state *s, int count)
 {

@@ -2,7 +2,7 @@
  * one topic with replication factor 3. Reassignments and elections take effect immediately. */
 #pragma once
 
-#include "console/actions/engine/action.h"
+#include "console/core/engine/action.h"
 
 enum { BULK_MAX_PARTITIONS = 200, BULK_BROKERS = 4 };
 

@@ -1,6 +1,6 @@
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
 
 static void add_partition(struct model *m, struct model_partition *p, int32_t number,
                           int32_t leader, int64_t end)

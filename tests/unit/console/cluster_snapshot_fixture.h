@@ -1,7 +1,7 @@
 /* A hand-built snapshot of a small cluster with many kinds of health problem. */
 #pragma once
 
-#include "console/model/snapshot/model.h"
+#include "console/core/snapshot/model.h"
 
 enum { FIXTURE_NOW_MS = 1700000000 };
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "console/app/command_table.h"
+#include "console/core/app/command_table.h"
 
 enum err parse_command(struct action_spec *spec, const char *line, int64_t now_ms,
                        struct err_text *why)

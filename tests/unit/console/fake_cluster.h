@@ -5,7 +5,7 @@
 #include <uv.h>
 
 #include "common/wire/messages/describe_statistics.h"
-#include "console/cluster/admin_client.h"
+#include "console/client/admin_client.h"
 
 enum { LEADER = 1, FOLLOWER = 2, MAX_REQUESTS = 400 };
 

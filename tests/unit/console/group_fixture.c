@@ -5,10 +5,10 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/groups/group_type.h"
-#include "console/model/snapshot/topology.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/groups/group_type.h"
+#include "console/core/snapshot/topology.h"
 
 const struct cluster_state defaults = {
     .read_ms = BEFORE_MS, .topics = 2, .partitions = 2, .start = 10};

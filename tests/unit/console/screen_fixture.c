@@ -10,9 +10,9 @@
 #include <time.h>
 #include <cmocka.h>
 
-#include "console/app/command_table.h"
-#include "console/term/screen.h"
 #include "console/base/text_format.h"
+#include "console/core/app/command_table.h"
+#include "console/core/term/screen.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "console/ui/ui.h"
+#include "console/core/ui/ui.h"
 
 extern struct screen *screen;
 extern struct ui ui;

@@ -9,11 +9,11 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/elect_leaders.h"
-#include "console/actions/engine/admin_request.h"
-#include "console/actions/kinds/kinds.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/term/key_bindings.h"
+#include "console/core/engine/admin_request.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/term/key_bindings.h"
+#include "console/features/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 

@@ -10,7 +10,7 @@
 #include <uv.h>
 
 #include "common/wire/messages/offset_commit.h"
-#include "console/cluster/admin_client.h"
+#include "console/client/admin_client.h"
 #include "tests/console/mock/mock.h"
 #include "tests/support/test_main.h"
 

@@ -5,13 +5,13 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/change_journal/change_journal.h"
-#include "console/actions/change_journal/change_notices.h"
-#include "console/actions/kinds/kinds.h"
 #include "console/base/advice.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/text/causes.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/change_journal/change_notices.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/text/causes.h"
+#include "console/features/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/records/avro_schema.h"
+#include "console/features/records/formats/avro_schema.h"
 
-#include "console/records/avro_json.h"
+#include "console/features/records/formats/avro_json.h"
 #include "tests/support/test_main.h"
 
 /* The texts of these tests have ' for ". */

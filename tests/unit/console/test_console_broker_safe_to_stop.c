@@ -5,15 +5,15 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/health/voters.h"
-#include "console/model/snapshot/draft.h"
-#include "console/term/screen.h"
+#include "console/core/health/voters.h"
+#include "console/core/model/derive.h"
+#include "console/core/prediction/outage.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/freshness.h"
+#include "console/core/term/screen.h"
 #include "tests/support/test_main.h"
-#include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
-#include "console/model/snapshot/freshness.h"
-#include "console/model/prediction/outage.h"
+#include "tests/unit/console/screen_fixture.h"
 
 static void test_impact_of_stopping_a_broker(void **state)
 {

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <cmocka.h>
 
-#include "console/cluster/config/cluster_context.h"
+#include "console/client/config/cluster_context.h"
 #include "tests/support/test_main.h"
 
 static char folder[64];

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/term/table.h"
+#include "console/core/term/table.h"
 
-#include "console/term/column_layout.h"
+#include "console/core/term/column_layout.h"
 #include "tests/support/test_main.h"
 
 static const struct column columns[] = {

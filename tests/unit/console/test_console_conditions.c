@@ -12,8 +12,8 @@
 #include "common/secrets/read_file.h"
 #include "common/wire/node_conditions.h"
 #include "console/base/advice.h"
-#include "console/model/health/health_conditions.h"
-#include "console/ui/views/view.h"
+#include "console/core/health/health_conditions.h"
+#include "console/core/views/view.h"
 #include "tests/support/test_main.h"
 
 enum { LINE_COLUMNS = 130, ROW_COUNT = MODEL_REASON_COUNT - 1 };
@@ -125,7 +125,7 @@ static void test_alert_rules_are_current(UNUSED void **state)
     LOCAL_BYTES(out);
     bytes_printf(&out,
                  "# Prometheus alert rules for Barnabas, generated from "
-                 "console/model/health/health_conditions.c.\n"
+                 "console/core/health/health_conditions.c.\n"
                  "# Give each cluster its own job, with a name that begins with \"barnabas\".\n"
                  "groups:\n  - name: barnabas\n    rules:");
     FOR_EACH(c, first_row(), ROW_COUNT) {

@@ -9,8 +9,8 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/metadata.h"
-#include "console/cluster/responses/responses.h"
-#include "console/model/snapshot/draft.h"
+#include "console/core/poller/responses/responses.h"
+#include "console/core/snapshot/draft.h"
 #include "tests/support/test_main.h"
 
 static void set_topic(struct model *m, uint64_t id, int64_t now_ms)

@@ -11,10 +11,10 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "console/cluster/config/cluster_context.h"
 #include "common/base/properties.h"
-#include "console/cluster/config/client_config.h"
-#include "console/cluster/config/connection_options.h"
+#include "console/client/config/client_config.h"
+#include "console/client/config/cluster_context.h"
+#include "console/client/config/connection_options.h"
 #include "tests/support/test_main.h"
 
 static char folder[64];

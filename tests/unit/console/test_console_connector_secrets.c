@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/text/connector_secrets.h"
+#include "console/core/text/connector_secrets.h"
 #include "tests/support/test_main.h"
 
 #define RANDOM           "f4k3F4K3f4k3F4K3f4k3F4K3"

@@ -6,16 +6,16 @@
 #include <cmocka.h>
 
 #include "common/wire/messages/describe_log_dirs.h"
-#include "console/actions/engine/action.h"
-#include "console/actions/kinds/kinds.h"
-#include "console/cluster/responses/responses.h"
-#include "console/model/derive.h"
-#include "console/model/recording/codec.h"
-#include "console/model/recording/redact.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/storage/damage.h"
-#include "console/model/text/causes.h"
-#include "console/model/text/gaps.h"
+#include "console/core/engine/action.h"
+#include "console/core/model/derive.h"
+#include "console/core/poller/responses/responses.h"
+#include "console/core/recording/codec.h"
+#include "console/core/recording/redact.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/storage/damage.h"
+#include "console/core/text/causes.h"
+#include "console/core/text/gaps.h"
+#include "console/features/kinds.h"
 #include "tests/support/test_main.h"
 
 enum { BROKERS = 3, MAX_RANGES = 10, NOW_MS = 1000, LEADER = 2 };

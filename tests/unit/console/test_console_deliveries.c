@@ -9,12 +9,12 @@
 
 #include "broker/share/delivery_table.h"
 #include "common/wire/statistics.h"
-#include "console/cluster/responses/delivery_tracker.h"
-#include "console/model/derive.h"
-#include "console/model/health/group_causes.h"
-#include "console/model/rate_and_lag_trends.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/groups/deliveries.h"
+#include "console/core/health/group_causes.h"
+#include "console/core/model/derive.h"
+#include "console/core/model/rate_and_lag_trends.h"
+#include "console/core/poller/responses/delivery_tracker.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/groups/deliveries.h"
 #include "tests/support/test_main.h"
 
 enum { BROKERS = 2, LIMIT = 5, LOCK_MS = 30000, START_MS = 1000000000 };

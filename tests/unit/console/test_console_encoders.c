@@ -6,10 +6,10 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "console/records/format.h"
-#include "console/records/json_input.h"
-#include "console/records/message.h"
-#include "console/records/schema_format.h"
+#include "console/features/records/formats/format.h"
+#include "console/features/records/formats/json_input.h"
+#include "console/features/records/formats/schema_format.h"
+#include "console/features/records/scan/message.h"
 #include "tests/support/test_main.h"
 
 #define LOGICAL(type, name) "{'type':'" type "','logicalType':'" name "'}"

@@ -9,9 +9,9 @@
 
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
-#include "console/model/snapshot/registry.h"
-#include "console/model/text/summary_fields.h"
-#include "console/ui/views/view.h"
+#include "console/core/snapshot/registry.h"
+#include "console/core/text/summary_fields.h"
+#include "console/core/views/view.h"
 #include "tests/support/test_main.h"
 
 static const char *const unit_names[UNIT_SECTION + 1] = {

@@ -4,8 +4,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/snapshot/fields/rows.h"
-#include "console/term/filter.h"
+#include "console/core/snapshot/fields/rows.h"
+#include "console/core/term/filter.h"
 #include "tests/support/test_main.h"
 
 static const struct item {

@@ -5,13 +5,13 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "console/actions/change_journal/change_journal.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/connect.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/timeline.h"
-#include "console/model/text/name_match.h"
-#include "console/term/screen.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/connect.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/timeline.h"
+#include "console/core/term/screen.h"
+#include "console/core/text/name_match.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 

@@ -7,16 +7,16 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/output/csv_output.h"
-#include "console/app/output/json_output.h"
 #include "console/base/csv_field.h"
 #include "console/base/json_strings.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/text/meter.h"
-#include "console/term/key_bindings.h"
-#include "console/term/prompt.h"
-#include "console/ui/views/view.h"
+#include "console/core/app/output/csv_output.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/term/key_bindings.h"
+#include "console/core/term/prompt.h"
+#include "console/core/text/meter.h"
+#include "console/core/views/view.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

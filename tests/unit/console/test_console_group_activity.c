@@ -6,11 +6,11 @@
 
 #include "common/wire/messages/consumer_group_describe.h"
 #include "common/wire/messages/describe_groups.h"
-#include "console/cluster/responses/groups.h"
-#include "console/cluster/responses/responses.h"
-#include "console/model/observed_activity.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/groups/group_activity.h"
+#include "console/core/model/observed_activity.h"
+#include "console/core/poller/responses/groups.h"
+#include "console/core/poller/responses/responses.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/groups/group_activity.h"
 #include "tests/support/test_main.h"
 
 static struct model *draft;

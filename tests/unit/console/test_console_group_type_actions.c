@@ -10,9 +10,9 @@
 #include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/delete_share_group_offsets.h"
 #include "common/wire/messages/describe_groups.h"
-#include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/kafka_command.h"
-#include "console/actions/engine/partition_requests.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/core/engine/partition_requests.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/group_fixture.h"
 

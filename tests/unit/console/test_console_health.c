@@ -6,15 +6,15 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/core/model/derive.h"
+#include "console/core/prediction/outage.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/throughput.h"
+#include "console/core/snapshot/totals.h"
+#include "console/core/text/causes.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/text/causes.h"
-#include "console/model/snapshot/freshness.h"
-#include "console/model/prediction/outage.h"
-#include "console/model/snapshot/throughput.h"
-#include "console/model/snapshot/totals.h"
 
 static void test_model_order_and_search(void **state)
 {

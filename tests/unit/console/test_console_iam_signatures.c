@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "common/sasl/scram.h"
-#include "console/cluster/config/iam_login.h"
+#include "console/client/config/iam_login.h"
 #include "tests/support/test_main.h"
 
 static const char HOST[] = "b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com";

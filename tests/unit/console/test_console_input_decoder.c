@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/term/input_decoder.h"
-#include "console/term/key_bindings.h"
+#include "console/core/term/input_decoder.h"
+#include "console/core/term/key_bindings.h"
 #include "tests/support/test_main.h"
 
 #define E     "\033"

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/cluster/config/client_config.h"
 #include "console/base/text_format.h"
-#include "console/records/jq_filter.h"
+#include "console/client/config/client_config.h"
+#include "console/features/records/scan/jq_filter.h"
 #include "tests/support/test_main.h"
 
 /* `expected` is "match", "no match", the projection or the error, followed by any warning. */

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "console/actions/kinds/groups/offsets_csv.h"
-#include "console/actions/kinds/json_file.h"
+#include "console/core/engine/json_file.h"
+#include "console/features/groups/offsets_csv.h"
 #include "tests/support/test_main.h"
 
 enum { CSV = -1 };

@@ -5,11 +5,11 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/command_table.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/ui/ui_internal.h"
-#include "console/ui/ui.h"
+#include "console/core/app/command_table.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/ui/ui.h"
+#include "console/core/ui/ui_internal.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

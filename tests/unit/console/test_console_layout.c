@@ -5,11 +5,11 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/health/group_judge.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/groups/group_activity.h"
-#include "console/model/snapshot/groups/lag_history.h"
+#include "console/core/health/group_judge.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/groups/group_activity.h"
+#include "console/core/snapshot/groups/lag_history.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 

@@ -4,10 +4,10 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/links.h"
-#include "console/ui/ui_internal.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/links.h"
+#include "console/core/ui/ui_internal.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"

@@ -1,5 +1,5 @@
 /* Compares the rules of `barnabas cluster check --migration` with the broker's own validation. If a
- * test fails after a setting or feature was reclassified, update console/migration/rules.c. */
+ * test fails after a setting or feature was reclassified, update console/features/migration/rules.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 #include "broker/config/broker_config.h"
 #include "common/wire/features.h"
 #include "common/wire/messages/describe_configs.h"
-#include "console/migration/rules.h"
+#include "console/features/migration/rules.h"
 #include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
@@ -41,7 +41,7 @@ static void expect_blocker(int8_t type, int8_t source, const char *prefix, const
     struct arena arena = {0};
     const char *list[] = {arena_printf(&arena, "%s%s=%s", prefix, name, value), NULL};
     if ((evaluate(type, source, list) == MIGRATION_BLOCKER) != expected) {
-        fail_msg("%s must %sbe a blocker in console/migration/rules.c", list[0],
+        fail_msg("%s must %sbe a blocker in console/features/migration/rules.c", list[0],
                  expected ? "" : "not ");
     }
     arena_free(&arena);

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "console/mirror/comparison.h"
+#include "console/features/mirror/copy/comparison.h"
 #include "tests/support/test_main.h"
 
 enum { NONE = -1 };

@@ -9,8 +9,8 @@
 
 #include "common/wire/mirror.h"
 #include "common/wire/record_iterator.h"
-#include "console/mirror/continuity.h"
-#include "console/mirror/translate.h"
+#include "console/features/mirror/copy/continuity.h"
+#include "console/features/mirror/copy/translate.h"
 #include "tests/support/test_main.h"
 
 enum { PRODUCER_A = 1, PRODUCER_B = 2 };

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "console/mirror/groups/offset_set.h"
-#include "console/mirror/groups/sample_rules.h"
-#include "console/mirror/groups/write_scope.h"
+#include "console/features/mirror/copy/groups/offset_set.h"
+#include "console/features/mirror/copy/groups/sample_rules.h"
+#include "console/features/mirror/copy/groups/write_scope.h"
 #include "tests/support/test_main.h"
 
 static void a_copy_that_is_always_behind_still_reaches_samples(UNUSED void **state)

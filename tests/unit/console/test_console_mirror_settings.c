@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "console/mirror/settings_comparison.h"
-#include "console/mirror/topic_selection.h"
+#include "console/features/mirror/copy/settings_comparison.h"
+#include "console/features/mirror/copy/topic_selection.h"
 #include "tests/support/rng.h"
 #include "tests/support/test_main.h"
 

@@ -4,14 +4,14 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/cluster/responses/mirrors.h"
-#include "console/model/derive.h"
-#include "console/model/health/group_causes.h"
-#include "console/model/health/health_conditions.h"
-#include "console/model/rate_and_lag_trends.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/mirrors.h"
-#include "console/model/text/causes.h"
+#include "console/core/health/group_causes.h"
+#include "console/core/health/health_conditions.h"
+#include "console/core/model/derive.h"
+#include "console/core/model/rate_and_lag_trends.h"
+#include "console/core/poller/responses/mirrors.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/mirrors.h"
+#include "console/core/text/causes.h"
 #include "tests/support/test_main.h"
 
 enum { TOPICS = 300, NOW_MS = 1000000000 };

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/ui/views/replicas.h"
-#include "console/ui/views/view.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/views/view.h"
+#include "console/features/partitions/replicas.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"

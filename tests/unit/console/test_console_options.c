@@ -3,11 +3,11 @@
 #include <string.h>
 
 #include "common/secrets/read_file.h"
-#include "console/actions/engine/action.h"
-#include "console/app/command_table.h"
-#include "console/app/commands.h"
-#include "console/app/options.h"
 #include "console/base/units.h"
+#include "console/core/app/command_table.h"
+#include "console/core/app/commands.h"
+#include "console/core/app/options.h"
+#include "console/core/engine/action.h"
 #include "tests/support/test_main.h"
 #include <setjmp.h>
 #include <stdarg.h>

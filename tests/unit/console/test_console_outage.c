@@ -11,17 +11,17 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "console/model/derive.h"
-#include "console/model/snapshot/broker_status.h"
-#include "console/model/health/client_failures.h"
-#include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/fields.h"
-#include "console/model/snapshot/links.h"
-#include "console/model/prediction/outage_report.h"
-#include "console/model/text/causes.h"
-#include "console/model/text/outage_text.h"
-#include "console/restart/restart_command.h"
+#include "console/core/health/client_failures.h"
+#include "console/core/model/derive.h"
+#include "console/core/prediction/outage_report.h"
+#include "console/core/snapshot/broker_status.h"
+#include "console/core/snapshot/clients.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/fields.h"
+#include "console/core/snapshot/links.h"
+#include "console/core/text/causes.h"
+#include "console/core/text/outage_text.h"
+#include "console/features/restart/restart_command.h"
 #include "tests/support/test_main.h"
 
 enum { NOW_MS = 1000000 };

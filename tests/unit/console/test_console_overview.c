@@ -7,16 +7,16 @@
 #include <cmocka.h>
 
 #include "common/base/series.h"
-#include "console/model/snapshot/timeline.h"
-#include "console/model/derive.h"
-#include "console/model/health/group_judge.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/text/causes.h"
-#include "console/model/snapshot/clients.h"
+#include "console/core/health/group_judge.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/clients.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/timeline.h"
+#include "console/core/text/causes.h"
+#include "console/core/views/short_names.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
-#include "console/ui/views/short_names.h"
 
 enum { GROUPS = 8 };
 

@@ -5,12 +5,12 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "console/app/output/json_output.h"
-#include "console/app/poll_priorities.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/broker_status.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/groups/group_diagnosis.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/poll_priorities.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/broker_status.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/groups/group_diagnosis.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 

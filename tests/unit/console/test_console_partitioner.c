@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/records/partitioner.h"
+#include "console/features/records/scan/partitioner.h"
 #include "tests/support/test_main.h"
 
 /* The partitions, of 1,000, that real clients chose. murmur2: kafka-clients 4.4.0 and librdkafka

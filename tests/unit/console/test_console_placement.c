@@ -6,9 +6,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/prediction/planning.h"
-#include "console/model/snapshot/draft.h"
+#include "console/core/model/derive.h"
+#include "console/core/prediction/planning.h"
+#include "console/core/snapshot/draft.h"
 #include "tests/support/test_main.h"
 
 enum { MAX_BROKERS = 32, MIB = 1 << 20 };

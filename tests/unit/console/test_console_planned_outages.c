@@ -5,11 +5,11 @@
 
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/healing.h"
-#include "console/model/text/causes.h"
-#include "console/restart/restart_plan.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/healing.h"
+#include "console/core/text/causes.h"
+#include "console/features/restart/restart_plan.h"
 #include "tests/support/test_main.h"
 
 enum { NOW_MS = 10000000, BROKERS = 6, VOTERS = 3 };

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/command_table.h"
-#include "console/app/interactive/recording_playback.h"
-#include "console/model/derive.h"
-#include "console/model/recording/recording.h"
-#include "console/model/snapshot/draft.h"
+#include "console/core/app/command_table.h"
+#include "console/core/app/interactive/recording_playback.h"
+#include "console/core/model/derive.h"
+#include "console/core/recording/recording.h"
+#include "console/core/snapshot/draft.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

@@ -7,7 +7,7 @@
 #include "common/aws/credentials.h"
 #include "console/base/config_value.h"
 #include "console/base/natural_order.h"
-#include "console/records/json_input.h"
+#include "console/features/records/formats/json_input.h"
 #include "tests/support/test_main.h"
 
 /* Source: sort -V of GNU coreutils 9.1. */

@@ -6,10 +6,10 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_quorum.h"
-#include "console/cluster/responses/responses.h"
-#include "console/model/health/health.h"
-#include "console/model/health/voters.h"
-#include "console/model/snapshot/draft.h"
+#include "console/core/health/health.h"
+#include "console/core/health/voters.h"
+#include "console/core/poller/responses/responses.h"
+#include "console/core/snapshot/draft.h"
 #include "tests/support/test_main.h"
 
 /* Applies a DescribeQuorum response with three voters' last fetch times (-1 for never). */

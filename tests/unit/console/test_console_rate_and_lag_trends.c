@@ -7,14 +7,14 @@
 #include <cmocka.h>
 
 #include "console/base/time_series.h"
-#include "console/model/change_events.h"
-#include "console/model/derive.h"
-#include "console/model/health/group_judge.h"
-#include "console/model/health/health.h"
-#include "console/model/rate_and_lag_trends.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/groups/group_activity.h"
-#include "console/model/snapshot/timeline.h"
+#include "console/core/health/group_judge.h"
+#include "console/core/health/health.h"
+#include "console/core/model/change_events.h"
+#include "console/core/model/derive.h"
+#include "console/core/model/rate_and_lag_trends.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/groups/group_activity.h"
+#include "console/core/snapshot/timeline.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

@@ -6,10 +6,10 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/engine/replication_throttle.h"
-#include "console/actions/engine/throttle_batches.h"
-#include "console/actions/kinds/kinds.h"
-#include "console/model/snapshot/draft.h"
+#include "console/core/engine/replication_throttle.h"
+#include "console/core/engine/throttle_batches.h"
+#include "console/core/snapshot/draft.h"
+#include "console/features/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

@@ -7,10 +7,10 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
-#include "console/actions/change_journal/change_journal.h"
-#include "console/actions/engine/broker_load.h"
-#include "console/actions/engine/kafka_command.h"
-#include "console/actions/kinds/kinds.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/engine/broker_load.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/features/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

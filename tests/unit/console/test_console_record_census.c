@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/records/record_census.h"
+#include "console/features/records/scan/record_census.h"
 #include "tests/support/test_main.h"
 
 #define BYTES(text)                                                                                \

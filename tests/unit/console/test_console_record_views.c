@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "console/term/screen.h"
+#include "console/core/term/screen.h"
 #include "tests/support/test_main.h"
-#include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
+#include "tests/unit/console/screen_fixture.h"
 
 /* Gives the message browser three records, as if they had been fetched from a broker. */
 static void read_messages(void)

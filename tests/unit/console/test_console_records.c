@@ -10,13 +10,13 @@
 
 #include "common/wire/batch.h"
 #include "common/wire/messages/fetch.h"
-#include "console/model/snapshot/model.h"
 #include "console/base/time_format.h"
-#include "console/records/batch_reader.h"
-#include "console/records/format.h"
-#include "console/records/record_json.h"
-#include "console/records/record_list.h"
-#include "console/records/tail_search.h"
+#include "console/core/snapshot/model.h"
+#include "console/features/records/formats/format.h"
+#include "console/features/records/scan/batch_reader.h"
+#include "console/features/records/scan/record_json.h"
+#include "console/features/records/scan/record_list.h"
+#include "console/features/records/scan/tail_search.h"
 #include "tests/support/test_main.h"
 
 /* Appends a batch of three records at offset `base`, with keys "a", null and "c". */

@@ -8,9 +8,9 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/offset_commit.h"
-#include "console/actions/engine/admin_request.h"
-#include "console/actions/engine/partition_requests.h"
-#include "console/term/key_bindings.h"
+#include "console/core/engine/admin_request.h"
+#include "console/core/engine/partition_requests.h"
+#include "console/core/term/key_bindings.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/group_fixture.h"
 

@@ -11,12 +11,12 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/offset_delete.h"
-#include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/admin_request.h"
-#include "console/actions/engine/change_entry.h"
-#include "console/actions/engine/partition_requests.h"
-#include "console/actions/kinds/groups/offsets_csv.h"
-#include "console/ui/ui_internal.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/admin_request.h"
+#include "console/core/engine/change_entry.h"
+#include "console/core/engine/partition_requests.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/features/groups/offsets_csv.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/group_fixture.h"
 

@@ -7,14 +7,14 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/change_journal/change_journal.h"
-#include "console/actions/engine/undo.h"
-#include "console/actions/kinds/bulk_delete.h"
-#include "console/actions/kinds/kinds.h"
-#include "console/app/command_table.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/ui/commands.h"
+#include "console/core/app/command_table.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/engine/undo.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/ui/commands.h"
+#include "console/features/kinds.h"
+#include "console/features/topics/bulk_delete.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

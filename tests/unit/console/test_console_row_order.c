@@ -4,9 +4,9 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/model/derive.h"
-#include "console/model/rate_and_lag_trends.h"
-#include "console/model/snapshot/draft.h"
+#include "console/core/model/derive.h"
+#include "console/core/model/rate_and_lag_trends.h"
+#include "console/core/snapshot/draft.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"

@@ -7,12 +7,12 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/change_journal/change_journal.h"
-#include "console/model/derive.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/links.h"
-#include "console/model/text/causes.h"
-#include "console/term/screen.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/model/derive.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/links.h"
+#include "console/core/term/screen.h"
+#include "console/core/text/causes.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/cluster/responses/history.h"
+#include "console/core/poller/responses/history.h"
 #include "tests/support/test_main.h"
 
 enum { MINUTE_MS = 60000, DAY_MS = 1440 * MINUTE_MS, START_MS = 10 * DAY_MS };

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "console/manifest/service_topics.h"
+#include "console/features/manifest/service_topics.h"
 #include "tests/support/test_main.h"
 
 static void names_and_groups_identify_owners(UNUSED void **state)

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/model/snapshot/model.h"
-#include "console/term/column_layout.h"
-#include "console/term/table.h"
-#include "console/term/name_set.h"
+#include "console/core/snapshot/model.h"
+#include "console/core/term/column_layout.h"
+#include "console/core/term/name_set.h"
+#include "console/core/term/table.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/support/test_main.h"
 

@@ -5,8 +5,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/term/background.h"
-#include "console/term/theme.h"
+#include "console/core/term/background.h"
+#include "console/core/term/theme.h"
 #include "tests/support/test_main.h"
 
 struct terminal {

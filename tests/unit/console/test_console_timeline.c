@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "console/model/health/timeline_merge.h"
-#include "console/model/snapshot/timeline.h"
-#include "console/model/text/timeline_text.h"
+#include "console/core/health/timeline_merge.h"
+#include "console/core/snapshot/timeline.h"
+#include "console/core/text/timeline_text.h"
 #include "tests/support/test_main.h"
 
 #define AT(seconds) (INT64_C(1798686720000) + INT64_C(1000) * (seconds)) /* From 03:12 UTC. */

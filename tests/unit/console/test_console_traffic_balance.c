@@ -4,12 +4,12 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/actions/kinds/kinds.h"
-#include "console/model/derive.h"
-#include "console/model/prediction/leader_traffic.h"
-#include "console/model/rate_and_lag_trends.h"
-#include "console/model/snapshot/broker_status.h"
-#include "console/model/snapshot/draft.h"
+#include "console/core/model/derive.h"
+#include "console/core/model/rate_and_lag_trends.h"
+#include "console/core/prediction/leader_traffic.h"
+#include "console/core/snapshot/broker_status.h"
+#include "console/core/snapshot/draft.h"
+#include "console/features/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

@@ -6,14 +6,14 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/output/csv_output.h"
-#include "console/app/output/json_output.h"
-#include "console/app/output/listing_gaps.h"
-#include "console/model/derive.h"
-#include "console/model/recording/codec.h"
-#include "console/model/snapshot/clients.h"
-#include "console/model/snapshot/draft.h"
-#include "console/model/snapshot/totals.h"
+#include "console/core/app/output/csv_output.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing_gaps.h"
+#include "console/core/model/derive.h"
+#include "console/core/recording/codec.h"
+#include "console/core/snapshot/clients.h"
+#include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/totals.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 

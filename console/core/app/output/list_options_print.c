@@ -1,0 +1,23 @@
+/* Prints a table that belongs to no view, in any format. */
+#include "console/core/app/output/list_options.h"
+
+#include "console/base/json_strings.h"
+#include "console/core/app/output/csv_output.h"
+#include "console/core/text/gaps.h"
+
+bool list_options_print(const struct options *o, struct table *t)
+{
+    table_end(t);
+    bool is_valid = list_options_apply(o, t);
+    t->exports_columns |= t->fields == NULL;
+    struct view view = {.ops = &(struct view_ops){.fields = t->fields}, .table = *t};
+    if (is_valid && o->format == FORMAT_JSON) {
+        json_text_print_new(json_of_view(&view), stdout);
+    } else if (is_valid && o->format == FORMAT_CSV) {
+        csv_print(&view, &(struct gaps){0}, stdout);
+    } else if (is_valid) {
+        table_print(t, stdout);
+    }
+    table_free(t);
+    return is_valid;
+}

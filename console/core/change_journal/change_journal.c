@@ -1,0 +1,826 @@
+/* Writes and queries the change journal.
+ *
+ * Happy path: the plan is synced before the first request, an audit line is synced before each
+ * request, each response is appended to both files, and the final status ends the plan file.
+ *
+ * Failure modes: if a write fails before a request, the request is not sent. If a write fails
+ * afterwards, the error goes to syslog. If the process dies, the plan file is left unlocked and
+ * without a final status. */
+#include "console/core/change_journal/change_journal.h"
+
+#include <fcntl.h>
+#include <pwd.h>
+#include <syslog.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/base/clock.h"
+#include "console/base/json_strings.h"
+#include "console/core/change_journal/change_file.h"
+#include "console/core/engine/intent.h"
+#include "console/core/engine/undo.h"
+
+enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
+
+struct change_journal {
+    int plan_fd; /* The descriptor of the running action's journal file, or -1. */
+    char id[ACTION_ENTRY_ID_BYTES];
+    char undoes[ACTION_ENTRY_ID_BYTES]; /* The id of the action being undone, or empty. */
+    /* If a resume or undo finds nothing to change, the original action is marked as finished in the
+     * journal. This is the id of the last such action, kept to avoid marking it twice. */
+    char last_closed_id[ACTION_ENTRY_ID_BYTES];
+    char root[STATE_PATH_BYTES];
+    int procedure_fd; /* -1 unless a procedure or a direct write is open. */
+    char procedure_id[ACTION_ENTRY_ID_BYTES];
+    json_t *procedure; /* The fields that its audit lines share, or NULL. */
+};
+
+struct change_journal *change_journal_new(void)
+{
+    struct change_journal *l = mem_zalloc(sizeof *l);
+    l->plan_fd = l->procedure_fd = -1;
+    openlog("barnabas", LOG_PID, LOG_USER);
+    return l;
+}
+
+static void close_plan_file(struct change_journal *l)
+{
+    if (l->plan_fd >= 0) {
+        close(l->plan_fd);
+    }
+    l->plan_fd = -1;
+}
+
+void change_journal_free(struct change_journal *l)
+{
+    if (l != NULL) {
+        close_plan_file(l);
+        if (l->procedure_fd >= 0) {
+            close(l->procedure_fd);
+        }
+        json_decref(l->procedure);
+        mem_free(l);
+    }
+}
+
+static const char *user_name(char out[TEXT_MAX])
+{
+    const struct passwd *entry = getpwuid(getuid());
+    return entry != NULL ? text_format(out, "%s", entry->pw_name)
+                         : text_format(out, "uid %u", (unsigned)getuid());
+}
+
+/* Creates a journal line with the current time and user. */
+static json_t *new_event_line(const char *what, const char *id)
+{
+    char text[NAME_BYTES];
+    struct tm utc;
+    int64_t ms = clock_ms();
+    time_t seconds = (time_t)(ms / 1000);
+    json_t *o = json_object();
+    gmtime_r(&seconds, &utc);
+    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    change_file_set(o, what, json_text_encode(id));
+    change_file_set(o, "time", json_text_encode(text));
+    change_file_set(o, "time_ms", json_integer(ms));
+    change_file_set(o, "user", json_text_encode(user_name(TEXT_BUFFER)));
+    change_file_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
+    change_file_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
+    return o;
+}
+
+/* If `a` is an undo, returns the id of the earlier action that it reverts; otherwise NULL. */
+static const char *undone_id(const struct action *a)
+{
+    return a->spec.entry != NULL && a->spec.undo ? a->spec.entry->id : NULL;
+}
+
+/* Returns true if `a` resumes an interrupted action, and so appends to that action's journal
+ * file. */
+static bool is_resume(const struct action *a)
+{
+    return a->spec.entry != NULL && !a->spec.undo;
+}
+
+static json_t *describe_change(const char *kind, const char *cluster_id, const char *bootstrap)
+{
+    return json_pack("{so so so}", "cluster_id", json_text_encode(cluster_id), "bootstrap_servers",
+                     json_text_encode(bootstrap), "action", json_text_encode(kind));
+}
+
+static void describe_action(json_t *o, const struct action *a)
+{
+    json_object_update_new(o, describe_change(a->spec.ops->name, a->cluster_id, a->bootstrap));
+    if (a->query != NULL && a->query->server != NULL) {
+        change_file_set(o, "server", json_text_encode(a->query->server));
+    }
+    change_file_set(o, "title", json_text_encode(a->plan.title));
+}
+
+static json_t *head_of(const struct change_journal *l, const struct action *a)
+{
+    json_t *o = new_event_line("plan", l->id);
+    json_t *changes = json_array();
+    const struct change_entry *from = a->spec.entry;
+    for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
+        if ((a->plan.phases >> phase & 1) != 0) {
+            json_array_append_new(changes,
+                                  json_string(change_file_phase_name((enum action_phase)phase)));
+        }
+    }
+    describe_action(o, a);
+    change_file_set(o, "phases", changes);
+    change_file_set(o, "reversible", json_boolean(action_reversible(a)));
+    change_file_set(o, "irreversible_reason", json_text_encode(action_irreversible_reason(a)));
+    change_file_set(o, "shortens_retention", json_boolean(a->plan.shortens_retention));
+    FOR_EACH(figure, a->plan.figures, a->plan.figure_count) {
+        if (str_equal(figure->name, "records")) {
+            change_file_set(o, "estimated_records", change_file_number(figure->value));
+        }
+    }
+    change_file_set(o, "left_out",
+                    change_file_omissions(a->plan.omissions, a->plan.omission_count));
+    change_file_set(o, "parent", json_text_encode(change_journal_procedure_id(l)));
+    change_file_set(o, "undoes", json_text_encode(undone_id(a)));
+    change_file_set(o, "broker", json_integer(from != NULL ? from->broker : a->spec.broker));
+    change_file_set(o, "group", json_text_encode(a->spec.group));
+    change_file_set(o, "topic", json_text_encode(a->spec.topic));
+    change_file_set(o, "rows", json_integer(a->plan.row_count));
+    for (const struct action_healing *r = a->plan.healing; r != NULL; r = r->next) {
+        change_file_set(o, "healing_operation", json_integer(r->operation));
+        change_file_set(o, "healing_trigger", json_integer(r->trigger));
+    }
+    return o;
+}
+
+static json_t *row_of(const struct action *a, const struct action_row *row)
+{
+    json_t *o = json_object();
+    change_file_set(o, "row", json_integer(row - a->plan.rows));
+    change_file_set(o, "topic", json_text_encode(row->topic));
+    change_file_set(o, "topic_id", json_text_encode(UUID_TEXT(&row->topic_id)));
+    change_file_set(o, "partition", json_integer(row->partition));
+    change_file_set_group_and_dirs(o, row);
+    change_file_set(o, "before", change_file_number(row->before));
+    change_file_set(o, "after", change_file_number(row->after));
+    if ((a->plan.phases >> ACTION_PHASE_RESOURCE & 1) != 0) {
+        change_file_set(o, "from", json_text_encode(row->from_text));
+        change_file_set(o, "to", json_text_encode(row->to_text));
+    }
+    if ((a->plan.phases >> ACTION_PHASE_REPLICAS & 1) != 0) {
+        change_file_set(o, "replicas_before", change_file_brokers(row->replicas));
+        change_file_set(o, "replicas_after", change_file_brokers(row->to_replicas));
+    }
+    if (row->detail != NULL) {
+        change_file_set(o, "detail", json_text_encode(row->detail));
+    }
+    if (row->skip_reason != NULL) {
+        change_file_set(o, "skip_reason", json_text_encode(row->skip_reason));
+    }
+    return o;
+}
+
+static enum err write_plan(struct change_journal *l, const struct action *a, struct err_text *text)
+{
+    RETURN_IF_ERROR(change_file_create(l->root, false, l->id, &l->plan_fd, text));
+    RETURN_IF_ERROR(change_file_append_unsynced(l->plan_fd, head_of(l, a), l->id, text));
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        RETURN_IF_ERROR(change_file_append_unsynced(l->plan_fd, row_of(a, row), l->id, text));
+    }
+    return change_file_append(l->plan_fd, json_pack("{si}", "planned", a->plan.row_count), l->id,
+                              text);
+}
+
+/* Adds an empty step to the entry `id`, which thereby becomes the last change again. */
+static enum err mark_resumed(const struct change_journal *l, const char *id, struct err_text *text)
+{
+    char step[ACTION_ENTRY_ID_BYTES];
+    int fd = -1;
+    RETURN_IF_ERROR(change_file_create(l->root, false, step, &fd, text));
+    json_t *head =
+        json_pack("{ss ss ss si}", "plan", step, "parent", id, "initial_status", "done", "rows", 0);
+    enum err e = change_file_append_unsynced(fd, head, step, text);
+    if (e == ERR_NONE) {
+        e = change_file_append(fd, json_pack("{si}", "planned", 0), step, text);
+    }
+    close(fd);
+    return e;
+}
+
+static enum err reopen_plan(struct change_journal *l, const char *id, struct err_text *text)
+{
+    RETURN_IF_ERROR(change_file_reopen(l->root, id, &l->plan_fd, text));
+    RETURN_IF_ERROR(mark_resumed(l, id, text));
+    snprintf(l->id, sizeof l->id, "%s", id);
+    json_t *o = new_event_line("resumed", id);
+    change_file_set(o, "resumed_ms", json_integer(clock_ms()));
+    return change_file_append(l->plan_fd, o, id, text);
+}
+
+static enum err open_plan_file(struct change_journal *l, struct action *a, struct err_text *text)
+{
+    RETURN_IF_ERROR(change_file_root(l->root, text));
+    RETURN_IF_ERROR(change_file_create_dirs(l->root, text));
+    l->undoes[0] = '\0';
+    if (undone_id(a) != NULL && change_file_is_locked(l->root, undone_id(a))) {
+        err_set(text, "action %s is running in another barnabas process", undone_id(a));
+        return ERR_BUSY;
+    }
+    enum err e;
+    if (is_resume(a)) {
+        e = reopen_plan(l, a->spec.entry->id, text);
+    } else {
+        snprintf(l->undoes, sizeof l->undoes, "%s", undone_id(a) == NULL ? "" : undone_id(a));
+        e = write_plan(l, a, text);
+    }
+    if (e == ERR_NONE) {
+        snprintf(a->entry_id, sizeof a->entry_id, "%s", l->id);
+    } else {
+        close_plan_file(l);
+    }
+    return e;
+}
+
+/* Returns true if the journal file that is currently open belongs to action `a`. */
+static bool is_written(const struct change_journal *l, const struct action *a)
+{
+    return l->plan_fd >= 0 && strcmp(a->entry_id, l->id) == 0;
+}
+
+static const char *request_name(const struct action *a)
+{
+    return a->throttle.updating ? "throttle" : change_file_phase_name(a->batch.phase);
+}
+
+static json_t *change_of(const struct action *a, const struct action_row *row)
+{
+    bool reorders = a->batch.phase == ACTION_PHASE_ORDER;
+    bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS || reorders;
+    json_t *o = json_object();
+    if (a->batch.phase == ACTION_PHASE_RESOURCE || a->throttle.updating) {
+        change_file_set(o, "name", json_text_encode(row->topic));
+        if (!a->spec.ops->has_sensitive_values) {
+            change_file_set(o, "old", json_text_encode(row->from_text));
+            change_file_set(o, "new", json_text_encode(row->to_text));
+        }
+        if (row->partition >= 0) {
+            change_file_set(o, "partition", json_integer(row->partition));
+        }
+        if (row->detail != NULL) {
+            change_file_set(o, "detail", json_text_encode(row->detail));
+        }
+        return o;
+    }
+    change_file_set(o, "topic", json_text_encode(row->topic));
+    change_file_set(o, "partition", json_integer(row->partition));
+    change_file_set_group_and_dirs(o, row);
+    change_file_set(o, "old",
+                    replicas ? change_file_brokers(reorders ? row->interim : row->replicas)
+                             : change_file_number(row->before));
+    change_file_set(o, "new",
+                    replicas ? change_file_brokers(action_row_assignment(row, a->batch.phase))
+                             : change_file_number(row->after));
+    return o;
+}
+
+static json_t *changes_of(const struct action *a, const bool *failed)
+{
+    json_t *list = json_array();
+    if (a->batch.phase == ACTION_PHASE_HEALING) {
+        json_array_append_new(
+            list, json_pack("{ss sI}", "name", intent_request_text(a->plan.healing, TEXT_BUFFER),
+                            "max_bytes_per_second", (json_int_t)a->plan.healing->rate));
+    }
+    if (a->throttle.updating) {
+        for (int i = 0; i < a->throttle.update.row_count; i++) {
+            json_array_append_new(list, change_of(a, &a->throttle.update.rows[i]));
+        }
+        return list;
+    }
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        if (action_row_needs(&a->plan, &a->plan.rows[i], a->batch.phase)) {
+            json_t *o = change_of(a, &a->plan.rows[i]);
+            if (failed != NULL) {
+                change_file_set(o, "failed", json_boolean(failed[i]));
+            }
+            json_array_append_new(list, o);
+        }
+    }
+    return list;
+}
+
+static json_t *audit_line(const struct change_journal *l, const struct action *a, const char *event,
+                          const bool *failed)
+{
+    char *inverse = TEXT_FORMAT("barnabas change undo %s", l->id);
+    json_t *o = new_event_line("id", l->id);
+    change_file_set(o, "event", json_text_encode(event));
+    describe_action(o, a);
+    change_file_set(o, "group",
+                    a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));
+    change_file_set(o, "phase", json_text_encode(request_name(a)));
+    change_file_set(o, "changes", changes_of(a, failed));
+    change_file_set(o, "undo_command",
+                    action_reversible(a) ? json_text_encode(inverse) : json_null());
+    return o;
+}
+
+static enum err append_audit(const struct change_journal *l, json_t *line, struct err_text *text)
+{
+    char path[STATE_PATH_BYTES];
+    snprintf(path, sizeof path, "%.4000s/audit.jsonl", l->root);
+    int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        enum err e = err_from_errno(errno);
+        err_set(text, "cannot write the audit log: open %.300s: %s", path, strerror(errno));
+        json_decref(line);
+        return e;
+    }
+    enum err e = change_file_append(fd, line, path, text);
+    close(fd);
+    return e;
+}
+
+static void write_syslog(const struct change_journal *l, const struct action *a, int level,
+                         const char *event)
+{
+    const char *ssh = getenv("SSH_CONNECTION");
+    syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
+           a->plan.title, request_name(a), a->batch.from + 1, a->batch.to, a->plan.row_count,
+           TEXT_SAFE(a->cluster_id), user_name(TEXT_BUFFER), ssh == NULL ? "" : " from ",
+           text_or(ssh, ""), event);
+}
+
+enum err change_journal_write_request(struct change_journal *l, struct action *a,
+                                      struct err_text *text)
+{
+    ASSERT(a->state == ACTION_READY);
+    if (!is_written(l, a)) {
+        close_plan_file(l);
+        RETURN_IF_ERROR(open_plan_file(l, a, text));
+    }
+    RETURN_IF_ERROR(append_audit(l, audit_line(l, a, "request", NULL), text));
+    write_syslog(l, a, LOG_NOTICE, "sending");
+    return ERR_NONE;
+}
+
+enum err change_journal_audit_step(struct change_journal *l, const char *title, const char *result,
+                                   struct err_text *text)
+{
+    const char *cluster_id = JSON_TEXT(l->procedure, "cluster_id");
+    json_t *o = new_event_line("event", result == NULL ? "request" : "response");
+    json_object_update(o, l->procedure);
+    change_file_set(o, "title", json_text_encode(title));
+    change_file_set(o, "result", json_text_encode(result));
+    RETURN_IF_ERROR(append_audit(l, o, text));
+    syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", TEXT_SAFE(title),
+           TEXT_SAFE(text_or(cluster_id, "")), user_name(TEXT_BUFFER), text_or(result, "sending"));
+    return ERR_NONE;
+}
+
+const char *change_journal_procedure_id(const struct change_journal *l)
+{
+    return l->procedure == NULL ? NULL : l->procedure_id;
+}
+
+static enum err begin_without_plan(struct change_journal *l, const struct unplanned_change *change,
+                                   bool is_direct, struct err_text *text)
+{
+    ASSERT(l->procedure_fd < 0);
+    RETURN_IF_ERROR(change_file_root(l->root, text));
+    RETURN_IF_ERROR(change_file_create_dirs(l->root, text));
+    RETURN_IF_ERROR(
+        change_file_create(l->root, is_direct, l->procedure_id, &l->procedure_fd, text));
+    l->procedure = describe_change(change->kind, change->cluster_id, change->bootstrap);
+    json_t *head = new_event_line("plan", l->procedure_id);
+    json_object_update(head, l->procedure);
+    change_file_set(head, "title", json_text_encode(change->title));
+    change_file_set(head, "procedure", json_boolean(!is_direct));
+    /* Without a status, a killed write would be offered for resuming. */
+    change_file_set(head, "initial_status", json_string(is_direct ? "unknown" : ""));
+    change_file_set(head, "irreversible_reason", json_text_encode(change->irreversible));
+    change_file_set(head, "rows", json_integer(0));
+    change_file_set(l->procedure, "id", json_string(l->procedure_id));
+    return change_file_append_unsynced(l->procedure_fd, head, l->procedure_id, text);
+}
+
+enum err change_journal_begin_procedure(struct change_journal *l,
+                                        const struct unplanned_change *change,
+                                        struct err_text *text)
+{
+    return begin_without_plan(l, change, false, text);
+}
+
+enum err change_journal_resume_procedure(struct change_journal *l, const struct change_entry *entry,
+                                         const char *bootstrap, struct err_text *text)
+{
+    ASSERT(l->procedure_fd < 0 && entry->is_procedure);
+    RETURN_IF_ERROR(change_file_root(l->root, text));
+    RETURN_IF_ERROR(change_file_reopen(l->root, entry->id, &l->procedure_fd, text));
+    snprintf(l->procedure_id, sizeof l->procedure_id, "%s", entry->id);
+    l->procedure = describe_change(entry->kind, entry->cluster_id, bootstrap);
+    change_file_set(l->procedure, "id", json_string(l->procedure_id));
+    return mark_resumed(l, entry->id, text);
+}
+
+enum err change_journal_write_note(struct change_journal *l, json_t *note, struct err_text *text)
+{
+    json_t *o = new_event_line("noted", l->procedure_id);
+    change_file_set(o, "note", note);
+    /* Like a plan without its rows, a procedure without its first note is incomplete. */
+    change_file_set(o, "planned", json_integer(0));
+    return change_file_append(l->procedure_fd, o, l->procedure_id, text);
+}
+
+enum err change_journal_end_procedure(struct change_journal *l, const char *status,
+                                      struct err_text *text)
+{
+    json_t *o = new_event_line("ended", l->procedure_id);
+    change_file_set(o, "end", json_string(status));
+    return change_file_append(l->procedure_fd, o, l->procedure_id, text);
+}
+
+struct change_journal *change_journal_begin_direct(const struct unplanned_change *change,
+                                                   struct err_text *text)
+{
+    struct change_journal *l = change_journal_new();
+    if (begin_without_plan(l, change, true, text) != ERR_NONE ||
+        change_journal_write_note(l, json_null(), text) != ERR_NONE) {
+        change_journal_free(l);
+        return NULL;
+    }
+    if (change_journal_audit_step(l, change->title, NULL, text) != ERR_NONE) {
+        change_journal_end_direct(l, ACTION_NOT_SENT, change->title);
+        return NULL;
+    }
+    return l;
+}
+
+void change_journal_end_direct(struct change_journal *l, enum action_result result,
+                               const char *summary)
+{
+    static const struct {
+        const char *status;
+        const char *audited;
+    } names[] = {[ACTION_DONE] = {"done", "done"},
+                 [ACTION_PARTIAL] = {"partly done", "partial"},
+                 [ACTION_REJECTED] = {CHANGE_HAD_NO_EFFECT, "rejected"},
+                 [ACTION_NOT_SENT] = {CHANGE_HAD_NO_EFFECT, "not sent"},
+                 [ACTION_UNKNOWN] = {"unknown", "unknown"}};
+    struct err_text text;
+    if (l != NULL &&
+        (change_journal_end_procedure(l, names[result].status, &text) != ERR_NONE ||
+         change_journal_audit_step(l, summary, names[result].audited, &text) != ERR_NONE)) {
+        syslog(LOG_ERR, "%s: %s", TEXT_SAFE(summary), text.text);
+    }
+    change_journal_free(l);
+}
+
+static const char *result_of(const struct action_response *response)
+{
+    if (response->error == ERR_NONE) {
+        return response->code == KAFKA_NONE                ? "done"
+               : action_error_is_ambiguous(response->code) ? "unknown"
+               : response->done > 0                        ? "partial"
+                                                           : "rejected";
+    }
+    return !response->not_sent ? "unknown" : response->done > 0 ? "partial" : "not sent";
+}
+
+static void append_or_log(const struct change_journal *l, const struct action *a, json_t *line)
+{
+    struct err_text text;
+    if (change_file_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+void change_journal_write_response(struct change_journal *l, const struct action *a,
+                                   const struct action_response *response)
+{
+    struct err_text text;
+    ASSERT(l->plan_fd >= 0);
+    const char *result = result_of(response);
+    json_t *o = audit_line(l, a, "response", response->failed);
+    const char *why = response->error != ERR_NONE         ? response->why
+                      : response->code == KAFKA_NONE      ? NULL
+                      : a->spec.ops->rest_service != NULL ? response->why
+                                                          : kafka_error_name(response->code);
+    change_file_set(o, "result", json_text_encode(result));
+    if (!a->spec.ops->has_sensitive_values) {
+        change_file_set(o, "error", json_text_encode(why));
+        change_file_set(o, "message", json_text_encode(response->message));
+    }
+    if (append_audit(l, o, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+    write_syslog(l, a, LOG_NOTICE, result);
+    json_t *line = new_event_line("response", l->id);
+    change_file_set(line, "phase", json_text_encode(request_name(a)));
+    change_file_set(line, "from", json_integer(a->batch.from));
+    change_file_set(line, "to", json_integer(a->batch.to));
+    change_file_set(line, "result", json_text_encode(result));
+    change_file_set(line, "error", json_text_encode(why));
+    /* From now on, the end of this process does not interrupt the change. */
+    if (a->plan.is_intent && why == NULL && batch_is_last_request(a)) {
+        change_file_set(line, "end", json_string("submitted"));
+    }
+    append_or_log(l, a, line);
+}
+
+static void write_end(const struct change_journal *l, const struct action *a, const char *status)
+{
+    struct action_progress t = action_progress(a);
+    json_t *o = new_event_line("ended", l->id);
+    change_file_set(o, "end", json_text_encode(status));
+    change_file_set(o, "done", json_integer(t.done));
+    change_file_set(o, "failed", json_integer(t.failed));
+    change_file_set(o, "not_attempted", json_integer(t.left));
+    /* A plan that can be resumed is renumbered in each run. A row that fails its verification, or
+     * one of several requests, may have been applied, so an undo must not skip it. */
+    bool lists_failures =
+        !a->plan.needs_verification ||
+        (a->spec.ops->resume == NULL && a->sent_count == 1 && a->last_error != KAFKA_NONE);
+    json_t *failed_rows = json_array();
+    for (int i = 0; i < a->plan.row_count && lists_failures; i++) {
+        if (a->plan.rows[i].state == ACTION_ROW_FAILED) {
+            json_array_append_new(failed_rows, json_integer(i));
+        }
+    }
+    change_file_set(o, "failed_rows", failed_rows);
+    change_file_set(o, "left_out",
+                    change_file_omissions(a->plan.omissions, a->plan.omission_count));
+    append_or_log(l, a, o);
+}
+
+/* Appends a final status to the journal file of the earlier action `id`. `undone_by` is the id of
+ * the action that undid it, or NULL. */
+static void end_earlier(struct change_journal *l, const struct action *a, const char *id,
+                        const char *status, const char *undone_by)
+{
+    struct err_text text;
+    int fd = -1;
+    enum err e = change_file_reopen(l->root, id, &fd, &text);
+    if (e == ERR_NONE) {
+        json_t *end = new_event_line("ended", id);
+        change_file_set(end, "end", json_text_encode(status));
+        e = change_file_append_unsynced(fd, end, id, &text);
+    }
+    if (e == ERR_NONE && undone_by != NULL) {
+        json_t *o = new_event_line("undone", id);
+        change_file_set(o, "undone_by", json_text_encode(undone_by));
+        e = change_file_append(fd, o, id, &text);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    if (e != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+/* Records the moves that the controller has made. One line replaces all rows, or none. */
+static void write_moves(const struct change_journal *l, const struct action *a)
+{
+    json_t *moves = JSON_ARRAY_OF(row, a->plan.rows, a->plan.row_count, row_of(a, row));
+    append_or_log(l, a, json_pack("{so}", "moves", moves));
+}
+
+void change_journal_write_outcome(struct change_journal *l, const struct action *a)
+{
+    bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
+    const struct change_entry *from = a->spec.entry;
+    if (a->state == ACTION_PREVIEW && a->plan.already_applied && from != NULL &&
+        from->undone_by[0] == '\0' && (undone_id(a) != NULL || from->status[0] == '\0') &&
+        strcmp(l->last_closed_id, from->id) != 0) {
+        snprintf(l->last_closed_id, sizeof l->last_closed_id, "%s", from->id);
+        end_earlier(l, a, from->id, undone_id(a) != NULL ? "undone" : "done",
+                    undone_id(a) != NULL ? CHANGE_UNDONE_EXTERNALLY : NULL);
+    }
+    if (!ended || !is_written(l, a)) {
+        return;
+    }
+    if (a->intent.is_stored) {
+        if (a->intent.is_cancelled || (a->result == ACTION_DONE && a->plan.needs_verification)) {
+            if (!is_resume(a)) {
+                write_moves(l, a);
+            }
+            write_end(l, a, a->intent.is_cancelled ? "cancelled" : "done");
+        }
+        close_plan_file(l);
+        return;
+    }
+    switch (a->result) {
+    case ACTION_DONE:
+        write_end(l, a, "done");
+        if (l->undoes[0] != '\0') {
+            end_earlier(l, a, l->undoes, "undone", l->id);
+        }
+        break;
+    case ACTION_NOT_SENT:
+    case ACTION_REJECTED:
+        /* Record that the action changed nothing. Skip this when resuming an interrupted action,
+         * whose first run may have changed the cluster. */
+        if (!is_resume(a)) {
+            write_end(l, a, CHANGE_HAD_NO_EFFECT);
+        }
+        break;
+    case ACTION_PARTIAL:
+    case ACTION_UNKNOWN:
+        /* Write a final status only if the action cannot be resumed. An entry without a status is
+         * later offered to the operator for resuming. */
+        if (!action_supports_resume(a)) {
+            write_end(l, a, a->result == ACTION_PARTIAL ? "partly done" : "unknown");
+        }
+        /* Without `undone_by`, the undo can be repeated for what it left out. */
+        if (a->plan_completed && l->undoes[0] != '\0') {
+            end_earlier(l, a, l->undoes, "partly undone", NULL);
+        }
+        break;
+    }
+    close_plan_file(l);
+}
+
+/* Returns the newest journaled action on wanted->cluster_id that matches and is not running, or
+ * NULL. Incomplete journal files are skipped; no request is sent until the file is complete. */
+static struct change_entry *find_newest(struct change_journal *l, const struct change_entry *wanted,
+                                        bool (*matches)(const struct change_entry *r,
+                                                        const struct change_entry *wanted))
+{
+    struct change_entry *found = NULL;
+    LOCAL_ARENA(arena);
+    char **ids = NULL;
+    struct err_text text;
+    int count =
+        change_file_root(l->root, &text) == ERR_NONE ? change_file_list(l->root, &arena, &ids) : 0;
+    for (int i = 0, scanned = 0; i < count; i++) {
+        struct change_entry *r = NULL;
+        if (found == NULL && scanned < MAX_SCANNED_ENTRIES && !change_file_is_direct(ids[i]) &&
+            change_file_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            scanned += r->parent[0] == '\0';
+            if (strcmp(r->cluster_id, wanted->cluster_id) == 0 && matches(r, wanted) &&
+                !change_file_is_locked(l->root, r->id)) {
+                found = r;
+            } else {
+                change_entry_free(r);
+            }
+        }
+    }
+    return found;
+}
+
+static bool is_unfinished(const struct change_entry *r, UNUSED const struct change_entry *wanted)
+{
+    return r->status[0] == '\0' && r->parent[0] == '\0';
+}
+
+static bool is_unfinished_procedure(const struct change_entry *r,
+                                    UNUSED const struct change_entry *wanted)
+{
+    return r->is_procedure && r->status[0] == '\0';
+}
+
+static bool is_in_effect(const struct change_entry *r, const struct change_entry *wanted)
+{
+    return strcmp(r->kind, wanted->kind) == 0 && r->broker == wanted->broker && r->reversible &&
+           r->undone_by[0] == '\0' && strcmp(r->status, CHANGE_HAD_NO_EFFECT) != 0;
+}
+
+struct change_entry *change_journal_find_unfinished(struct change_journal *l,
+                                                    const char *cluster_id)
+{
+    return find_newest(l, &(struct change_entry){.cluster_id = cluster_id}, is_unfinished);
+}
+
+struct change_entry *change_journal_find_unfinished_procedure(struct change_journal *l,
+                                                              const char *cluster_id)
+{
+    return find_newest(l, &(struct change_entry){.cluster_id = cluster_id},
+                       is_unfinished_procedure);
+}
+
+static bool is_unfinished_run(const struct change_entry *r, const struct change_entry *wanted)
+{
+    return is_unfinished(r, NULL) && str_equal(r->title, wanted->title) &&
+           (wanted->id[0] == '\0' || strcmp(r->id, wanted->id) < 0);
+}
+
+void change_journal_supersede(struct change_journal *l, const struct action *a)
+{
+    struct change_entry wanted = {.cluster_id = a->cluster_id, .title = a->plan.title};
+    for (struct change_entry *r; (r = find_newest(l, &wanted, is_unfinished_run)) != NULL;) {
+        end_earlier(l, a, r->id, "superseded", NULL);
+        memcpy(wanted.id, r->id, sizeof wanted.id); /* The loop ends even if the write failed. */
+        change_entry_free(r);
+    }
+}
+
+bool change_journal_previous_step(struct change_journal *l, const char *procedure, const char *kind,
+                                  int32_t broker, char id[ACTION_ENTRY_ID_BYTES])
+{
+    LOCAL_ARENA(arena);
+    char **ids = NULL;
+    bool found = false;
+    int count = change_file_list(l->root, &arena, &ids);
+    for (int i = 0; i < count; i++) {
+        struct change_entry *r = NULL;
+        if (!found && strcmp(ids[i], procedure) > 0 && (id[0] == '\0' || strcmp(ids[i], id) < 0) &&
+            change_file_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
+            found = strcmp(r->parent, procedure) == 0 &&
+                    is_in_effect(r, &(struct change_entry){.kind = kind, .broker = broker});
+            snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", r->id);
+            change_entry_free(r);
+        }
+    }
+    return found;
+}
+
+struct change_entry *change_journal_find_in_effect(struct change_journal *l, const char *cluster_id,
+                                                   const char *kind, int32_t broker)
+{
+    struct change_entry wanted = {.cluster_id = cluster_id, .kind = kind, .broker = broker};
+    return find_newest(l, &wanted, is_in_effect);
+}
+
+static const char *select_possible_change(const char *id, const struct change_entry *r)
+{
+    if (r == NULL) {
+        return id;
+    }
+    return str_equal(r->status, CHANGE_HAD_NO_EFFECT) ? NULL
+           : r->parent[0] != '\0'                     ? r->parent
+                                                      : id;
+}
+
+static const char *select_unfinished(const char *id, const struct change_entry *r)
+{
+    return r != NULL && is_unfinished(r, NULL) ? id : NULL;
+}
+
+/* Stores in `id` the first id that `choose` returns for the newest `limit` entries, if any. It
+ * receives NULL for an unreadable entry. */
+static void find_last(const struct change_journal *l,
+                      const char *(*choose)(const char *id, const struct change_entry *r),
+                      int limit, char id[ACTION_ENTRY_ID_BYTES])
+{
+    LOCAL_ARENA(arena);
+    char **ids = NULL;
+    bool found = false;
+    int count = change_file_list(l->root, &arena, &ids);
+    for (int i = 0; i < MIN(count, limit) && !found; i++) {
+        struct change_entry *r = NULL;
+        enum err e = change_file_read(l->root, ids[i], &r, NULL);
+        const char *chosen = choose(ids[i], e == ERR_NONE ? r : NULL);
+        found = chosen != NULL;
+        snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", text_or(chosen, "last"));
+        change_entry_free(r);
+    }
+}
+
+const char *change_journal_resolve_unfinished(struct change_journal *l, const char *id,
+                                              char out[ACTION_ENTRY_ID_BYTES])
+{
+    if (strcmp(id, "last") != 0 || change_file_root(l->root, NULL) != ERR_NONE) {
+        return id;
+    }
+    snprintf(out, ACTION_ENTRY_ID_BYTES, "last");
+    find_last(l, select_unfinished, INT_MAX, out);
+    return out;
+}
+
+enum err change_journal_load(struct change_journal *l, const char *id, struct change_entry **out,
+                             struct err_text *text)
+{
+    char name[ACTION_ENTRY_ID_BYTES];
+    RETURN_IF_ERROR(change_file_root(l->root, text));
+    snprintf(name, sizeof name, "%.*s", (int)sizeof name - 1, id);
+    if (strcmp(id, "last") == 0) {
+        /* Beyond this limit, a newer change may have been pruned. */
+        find_last(l, select_possible_change, CHANGE_FILES_MAX, name);
+    }
+    return change_file_read(l->root, name, out, text);
+}
+
+enum err change_journal_forget(struct change_journal *l, const char *id, struct err_text *text)
+{
+    struct change_entry *r = NULL;
+    int fd = -1;
+    RETURN_IF_ERROR(change_journal_load(l, id, &r, text));
+    enum err e = change_file_reopen(l->root, r->id, &fd, text);
+    if (e == ERR_NONE && r->status[0] == '\0') {
+        json_t *o = new_event_line("ended", r->id);
+        change_file_set(o, "end", json_text_encode("forgotten"));
+        e = change_file_append(fd, o, r->id, text);
+    } else if (e == ERR_NONE && strcmp(r->status, "forgotten") != 0) {
+        e = ERR_FAIL(
+            text, ERR_UNSUPPORTED,
+            "action %s is not interrupted, so there is nothing to forget; its status is: %.100s",
+            r->id, r->status);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    change_entry_free(r);
+    return e;
+}

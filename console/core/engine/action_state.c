@@ -1,0 +1,147 @@
+/* Questions about an action's state. They change nothing, so every part of the engine may ask. */
+#include "common/wire/kafka_error.h"
+#include "console/core/engine/action_ops.h"
+
+bool action_reversible(const struct action *a)
+{
+    return a->spec.ops->undo != NULL && a->plan.irreversible == NULL;
+}
+
+bool action_copies_locally(const struct action *a)
+{
+    return a->spec.ops != NULL && a->spec.ops->local_copy_rate != NULL;
+}
+
+bool action_is_running(const struct action *a)
+{
+    return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
+}
+
+bool action_supports_resume(const struct action *a)
+{
+    return a->plan.needs_verification && a->plan.irreversible == NULL && !a->plan_completed &&
+           a->spec.ops->resume != NULL && a->spec.ops->rest_service == NULL &&
+           !action_plan_is_mixed(&a->plan);
+}
+
+bool action_resumable(const struct action *a)
+{
+    return a->entry_id[0] != '\0' && action_supports_resume(a) && !a->intent.is_stored &&
+           (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
+}
+
+bool action_wants_snapshot(const struct action *a, int64_t now_ms)
+{
+    /* Without further polls, the views would go on showing a throttle that has been removed. */
+    if (a->state == ACTION_OUTCOME && now_ms < a->throttle.visible_ms) {
+        return true;
+    }
+    if (a->state == ACTION_OUTCOME) {
+        /* After a failure the whole plan never becomes visible, so only a short wait helps. */
+        int64_t watch_ms = action_progress(a).failed > 0 ? ACTION_WATCH_MS / 5 : ACTION_WATCH_MS;
+        watch_ms += a->result == ACTION_DONE ? a->spec.extra_timeout_ms : 0;
+        return !a->verified && now_ms - a->response_ms < watch_ms &&
+               (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
+                a->result == ACTION_UNKNOWN);
+    }
+    return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING ||
+           (a->state == ACTION_PREVIEW && a->plan.pending && a->spec.ops->query != NULL);
+}
+
+const char *action_required_name(const struct action *a)
+{
+    const char *names[2];
+    int count = 0;
+    if (a->protected_name != NULL) {
+        names[count++] = a->protected_name;
+    }
+    if (a->plan.confirm_name[0] != '\0') {
+        names[count++] = a->plan.confirm_name;
+    }
+    return a->typed_count < count ? names[a->typed_count] : NULL;
+}
+
+const char *action_awaited_node(const struct action *a)
+{
+    return text_or(a->spec.ops->awaited_node, "all brokers");
+}
+
+/* The progress of a running action shows the rows by their index in the plan. */
+static bool lists_all_rows(const struct action *a)
+{
+    return a->plan.listed == NULL || action_is_running(a);
+}
+
+int action_listed_count(const struct action *a)
+{
+    int rows = lists_all_rows(a) ? a->plan.row_count : a->plan.listed_count;
+    return (a->spec.ops->row != NULL ? rows : 0) + a->plan.omission_count;
+}
+
+bool action_lists_results(const struct action *a)
+{
+    return a->state == ACTION_OUTCOME && a->touched && a->spec.ops->rows_have_results;
+}
+
+char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
+{
+    int rows = action_listed_count(a) - a->plan.omission_count;
+    ASSERT(row >= 0 && row < rows + a->plan.omission_count);
+    out[0] = '\0';
+    if (row >= rows) {
+        action_format_omission(&a->plan.omissions[row - rows], out);
+        return out;
+    }
+    const struct action_row *r = &a->plan.rows[lists_all_rows(a) ? row : a->plan.listed[row]];
+    if (r->group != NULL) {
+        text_add(out, "%s  ", TEXT_SAFE(r->group));
+    }
+    text_add(out, "%s", TEXT_SAFE(r->topic));
+    if (r->partition >= 0) {
+        text_add(out, "-%d", (int)r->partition);
+    }
+    text_add(out, "  ");
+    a->spec.ops->row(r, out);
+    if (r->consequence != NULL) {
+        text_add(out, "  %s", r->consequence);
+    }
+    if (r->rate_milli > 0 && !action_is_running(a)) {
+        text_add(out, "  %s rec/s", TEXT_RATE(r->rate_milli));
+    }
+    return out;
+}
+
+bool action_error_is_ambiguous(enum kafka_error code)
+{
+    return code == KAFKA_REQUEST_TIMED_OUT || code == KAFKA_UNKNOWN_SERVER_ERROR ||
+           code == KAFKA_NETWORK_EXCEPTION;
+}
+
+bool action_error_takes_priority(enum kafka_error code, enum kafka_error so_far)
+{
+    return so_far == KAFKA_NONE
+               ? code != KAFKA_NONE
+               : action_error_is_ambiguous(code) && !action_error_is_ambiguous(so_far);
+}
+
+enum kafka_error action_map_coordinator_error(enum kafka_error code)
+{
+    return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
+}
+
+struct action_progress action_progress(const struct action *a)
+{
+    struct action_progress t = {0};
+    if (a->intent.is_stored) {
+        return (struct action_progress){.done = a->intent.done, .left = a->intent.left};
+    }
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        if (action_row_changes(&a->plan, row)) {
+            t.done += row->state == ACTION_ROW_DONE && !row->is_reverted;
+            t.left += row->state == ACTION_ROW_DONE && row->is_reverted;
+            t.failed += row->state == ACTION_ROW_FAILED;
+            t.left += row->state == ACTION_ROW_PENDING;
+        }
+    }
+    return t;
+}

@@ -1,0 +1,54 @@
+/* A change entry in memory: one action's planned changes, with old and new values, and its
+ * status. */
+#pragma once
+
+#include "console/core/engine/action.h"
+
+/* The final status stored in the change journal for an action that was rejected or never sent. */
+#define CHANGE_HAD_NO_EFFECT "nothing was changed"
+
+struct change_entry {
+    struct arena arena; /* Owns the memory of the entry's strings and planned changes. */
+    char id[ACTION_ENTRY_ID_BYTES];
+    const char *kind; /* The action's type, from action_ops.name. */
+    const char *title;
+    const char *cluster_id; /* Empty if the cluster had no id. */
+    const char *server;     /* The URLs of the REST service that it changed, or empty. */
+    const char *user;
+    const char *group;  /* The target group, or empty. */
+    const char *topic;  /* The target topic, or empty. */
+    const char *status; /* The final status; empty if the action was interrupted or is running. */
+    const char *undone_by; /* The id of the entry that undid this one, or empty. */
+    const char *undoes;    /* The id of the entry that this one undoes, or empty. */
+    const char *parent;    /* The id of the procedure of which this is a step, or empty. */
+    bool is_procedure;     /* See change_journal_begin_procedure(). */
+    int64_t started_ms;
+    int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
+    bool reversible;
+    const char *irreversible; /* Why it is not; empty if the entry does not say. */
+    bool shortens_retention;
+    int64_t estimated_records; /* What its preview expected to be deleted, or MODEL_NONE. */
+    unsigned phases;
+    /* Its last AlterSelfHealing request, if `has_healing`; only the operation and the trigger. */
+    bool has_healing;
+    struct action_healing healing;
+    bool is_forecast; /* The controller may have made other moves than those in `rows`. */
+    struct action_row *rows;
+    int row_count;
+    struct action_omission *omissions; /* What its first run left out. */
+    int omission_count;
+};
+
+/* The marker stored in the change journal when the operator undoes an action whose changes were
+ * already reverted by someone else. */
+#define CHANGE_UNDONE_EXTERNALLY "another change"
+
+struct change_entry *change_entry_new(void);
+void change_entry_free(struct change_entry *r); /* Accepts NULL. */
+/* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
+bool change_entry_has_recreated_topic(const struct change_entry *r, const struct model *m);
+
+/* Writes how many of the entry's partitions have their planned replicas or leader, as in "30 of 199
+ * partitions", or "" for other kinds of change. Returns `out`. */
+char *change_entry_format_progress(const struct change_entry *r, const struct model *m,
+                                   char out[TEXT_MAX]);

@@ -1,0 +1,141 @@
+/* Sends the admin requests of a confirmed action.
+ *
+ * Happy path: the request is recorded in the change journal, a Metadata request confirms the
+ * cluster id, the admin request is sent, and its response is recorded and passed to the callback.
+ *
+ * Failure modes: nothing is sent if the change journal cannot be written, no broker responds, or
+ * the bootstrap address now resolves to a different cluster. */
+#include "console/core/executor/action_executor.h"
+
+#include "console/base/clock.h"
+#include "console/client/admin_client.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/partition_requests.h"
+#include "console/core/engine/replication_throttle.h"
+
+enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
+
+void executor_init(struct executor *executor, struct change_journal *journal,
+                   struct admin_client *client, struct action *action,
+                   void (*callback)(void *ctx, const struct action_response *response), void *ctx)
+{
+    memset(executor, 0, sizeof *executor);
+    executor->journal = journal;
+    executor->client = client;
+    executor->action = action;
+    executor->callback = callback;
+    executor->ctx = ctx;
+}
+
+static void on_response(void *ctx, const struct action_response *response)
+{
+    struct executor *executor = ctx;
+    if (executor->action->is_in_long_step) {
+        executor->action->moves.wait_reason[0] = '\0';
+        executor->action->is_in_long_step = false;
+    }
+    change_journal_write_response(executor->journal, executor->action, response);
+    executor->callback(executor->ctx, response);
+}
+
+static void send_step(struct executor *executor)
+{
+    struct action *a = executor->action;
+    if (a->throttle.updating) {
+        const struct action_plan *update = &a->throttle.update;
+        admin_request_init(&executor->request, executor->client, update,
+                           (struct action_batch){ACTION_PHASE_RESOURCE, 0, update->row_count},
+                           on_response, executor);
+        throttle_send(&executor->request, a);
+        return;
+    }
+    admin_request_start(&executor->request, executor->client, a, false, on_response, executor);
+}
+
+static void on_cluster_id(void *ctx, const struct client_result *from)
+{
+    struct executor *executor = ctx;
+    char why[TEXT_MAX] = "";
+    const struct metadata_response *r = from->response;
+    const char *wanted = executor->action->cluster_id;
+    bool has_id = from->error == ERR_NONE && r->cluster_id.size > 0;
+    if (executor->ended) {
+        return;
+    }
+    /* Send the request if the cluster id matches, or if the broker is too old to report one. */
+    if ((from->not_sent && from->error == ERR_UNSUPPORTED) ||
+        (from->error == ERR_NONE && !has_id) ||
+        (has_id && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
+        send_step(executor);
+        return;
+    }
+    if (has_id) {
+        text_add(why, "bootstrap address %s now points to a different cluster",
+                 TEXT_SAFE(executor->action->bootstrap));
+    } else {
+        text_add(why, "%s", from->error_message);
+    }
+    on_response(executor,
+                &(struct action_response){.error = ERR_REFUSED, .why = why, .not_sent = true});
+}
+
+static void check_cluster_id(struct executor *executor)
+{
+    /* Request metadata for no topics, because only the cluster id is needed. */
+    wire_defaults(&wire_metadata_request, &executor->metadata);
+    struct client_request r =
+        client_request_of(WIRE_METADATA, &executor->metadata,
+                          MAX(METADATA_TIMEOUT_MS, executor->timeout_ms), on_cluster_id, executor);
+    r.min_version = WITH_CLUSTER_ID;
+    r.max_version = INT16_MAX;
+    admin_client_send(executor->client, cluster_any(), &r);
+    action_sent(executor->action);
+}
+
+void executor_query(struct executor *executor)
+{
+    executor->action->host = &executor->host;
+    action_query_advance(&executor->query, executor->action, executor->client, clock_ms());
+}
+
+void executor_advance(struct executor *executor)
+{
+    struct err_text text;
+    if (executor->action->state == ACTION_READY) {
+        if (change_journal_write_request(executor->journal, executor->action, &text) == ERR_NONE) {
+            check_cluster_id(executor);
+        } else {
+            action_abort(executor->action, text.text);
+        }
+    }
+    if (executor->request.progress[0] != '\0') {
+        text_format(executor->action->moves.wait_reason, "%s", executor->request.progress);
+        executor->action->is_in_long_step = true;
+    }
+    executor_query(executor);
+    change_journal_write_outcome(executor->journal, executor->action);
+}
+
+bool executor_validate(struct executor *executor, admin_request_done_fn *done)
+{
+    const struct action_plan *plan = &executor->action->plan;
+    if (executor->action->spec.ops->can_validate ||
+        (plan->is_intent && plan->healing->next == NULL)) {
+        admin_request_start(&executor->request, executor->client, executor->action, true, done,
+                            executor->ctx);
+        return true;
+    }
+    return false;
+}
+
+void executor_stop(struct executor *executor)
+{
+    executor->ended = true;
+}
+
+void executor_free(struct executor *executor)
+{
+    admin_request_free(&executor->request);
+    action_query_free(executor->query);
+}

@@ -1,0 +1,19 @@
+/* A feature is a folder of console/features. Its one table tells the core all that it adds, and the
+ * core reaches features only through these tables. console/features/list.c lists them. */
+#pragma once
+
+/* Each member but the name may be NULL. The header that defines a member's type describes it. */
+struct feature {
+    const char *name; /* The name of its folder. */
+};
+
+/* Keeps the pointer to `list`, which ends with NULL. Call this once, before main(). */
+void feature_install(const struct feature *const list[]);
+/* Returns the installed features, followed by NULL. */
+const struct feature *const *feature_all();
+
+/* Loops over the features that have `member`, with `name` pointing at each one's. */
+#define FEATURES_EACH(name, member)                                                                \
+    for (const struct feature *const *name##_at = feature_all(); *name##_at != nullptr;            \
+         name##_at++)                                                                              \
+        for (auto name = (*name##_at)->member; name != nullptr; name = nullptr)

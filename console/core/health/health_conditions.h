@@ -1,0 +1,67 @@
+/* The one definition of health. A row has a condition's severity, texts, detection, view and alert
+ * rules. `cluster check` and the overview read the table, and conf/monitoring/alerts.yml and the
+ * end of broker/docs/monitoring.md are generated from it.
+ *
+ * To add a condition, add its id to enum model_reason_id and a row to health_conditions.c, and run
+ * test_console_conditions with REGENERATE=1. Test its alert with a line in FAULTS of
+ * tests/integration/test_prometheus.py. */
+#pragma once
+
+#include "console/core/health/condition_causes.h"
+
+/* A Prometheus alerting rule. It has the severity of its condition. */
+struct health_alert {
+    const char *name;     /* NULL if the entry is unused. */
+    const char *duration; /* The rule's `for`, such as "5m", or NULL to fire at once. */
+    const char *expr;     /* PromQL. */
+    const char *summary;  /* One sentence, as a Prometheus template. */
+    const char *runbook;  /* One paragraph of Markdown. Links are relative to broker/docs. */
+};
+
+enum { HEALTH_MAX_ALERTS = 4 };
+
+struct health_condition {
+    const char *key; /* Identifies the condition in JSON, alerts and recordings. Never change it. */
+    enum model_health severity; /* OK means that the condition is only a notice. */
+    const char *what;           /* A plural label, such as "brokers fenced". */
+    const char *cause;          /* The explanation. */
+    const char *advice;         /* advice.h has the syntax of commands. */
+
+    struct health_alert alerts[HEALTH_MAX_ALERTS];
+    const char *no_alert; /* If there is no alert, a sentence that says why. */
+
+    /* The view that lists the affected objects, or NULL. It shows only those that the predicates
+     * below select, unless `unfiltered` is set. */
+    const char *view;
+    bool unfiltered;
+    const char *name; /* Precedes the view's name in its title, as in "fenced brokers", or NULL. */
+
+    /* The condition holds if a node reports its key, or if it affects any object. Each of these
+     * functions may be NULL. of_partition is not called for a partition that is in sync and has its
+     * preferred leader. */
+    bool (*of_partition)(const struct model_partition *p);
+    bool (*of_topic)(const struct model_topic *t);
+    bool (*of_broker)(const struct model_broker *b);
+    bool (*of_dir)(const struct model_dir *d);
+    bool (*of_group)(const struct model_group *g);
+    bool (*of_voter)(const struct model *m, const struct model_voter *v);
+    int64_t (*count)(const struct model *m); /* Counts affected objects of any other kind. */
+    int64_t (*count_of)(const struct model *m, enum model_reason_id id); /* For several rows. */
+
+    /* model_causes() reports the condition with `what`, `cause` and `advice`, unless one of the
+     * following is set. */
+    /* The condition is reported under the broker fault or the lost quorum that explains it. */
+    bool is_symptom;
+    /* Writes `what` and `symptoms` of the one cause, whose other fields are already set. */
+    void (*describe)(const struct model *m, struct model_cause *out);
+    /* Writes up to MODEL_MAX_CAUSES_EACH causes, the worst first, and returns their number. */
+    int (*describe_each)(const struct model *m, const struct model_reason *r,
+                         struct model_cause *out);
+    bool describes_reports; /* describe_each also covers the nodes that report the condition. */
+};
+
+const struct health_condition *health_condition_of(enum model_reason_id id);
+
+/* Returns true if `report` is a current one of `c`, and adds to what the row's functions find. */
+bool health_report_applies(const struct model *m, const struct health_report *report,
+                           const struct health_condition *c);

@@ -1,0 +1,80 @@
+/* Reads what Kafka's APIs reveal of tiered topics: where each leader's local log and remote storage
+ * meet, and whether a new follower skips the segments that are in both. These values explain the
+ * sizes of replicas, so they are read in the same polls. Failures leave them as they were. */
+#include "common/wire/messages/describe_configs.h"
+#include "console/core/poller/poller_internal.h"
+#include "console/core/poller/responses/list_offsets_builder.h"
+#include "console/core/poller/responses/tiering.h"
+#include "console/core/snapshot/storage/tiering.h"
+
+static void on_tiered_offsets(struct call *c, const void *response)
+{
+    apply_tiered_offsets(c->poll->draft, c->at_ms, response);
+}
+
+static void request_tiered_offsets(struct poll *p, const struct list_offsets_builder *b,
+                                   size_t index)
+{
+    /* In this order, no offset exceeds the next one (KIP-405, KIP-1005). */
+    static const struct {
+        int64_t timestamp;
+        int16_t min_version;
+    } lookups[] = {{TIMESTAMP_EARLIEST_LOCAL, 8}, {TIMESTAMP_LATEST_TIERED, 9}, {TIMESTAMP_END, 1}};
+    for (size_t i = 0; i < sizeof lookups / sizeof *lookups; i++) {
+        struct call *c = poll_call_new(p, b->requests[index].broker, WIRE_LIST_OFFSETS,
+                                       MODEL_LOG_DIRS, on_tiered_offsets);
+        c->at_ms = lookups[i].timestamp;
+        c->request = list_offsets_build(b, index, -1, c->at_ms, &c->arena);
+        c->optional = true;
+        poll_call_send(c, lookups[i].min_version);
+    }
+}
+
+static void on_follower_setting(struct call *c, const void *response)
+{
+    apply_follower_setting(c->poll->draft, c->broker, response);
+}
+
+static void request_follower_setting(struct poll *p, int32_t broker)
+{
+    struct call *c =
+        poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_LOG_DIRS, on_follower_setting);
+    struct wire_str key = wire_str(SKIPS_TIERED_SEGMENTS_SETTING);
+    struct describe_configs_request_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER,
+        .resource_name = wire_str(arena_printf(&c->arena, "%d", (int)broker)),
+        .configuration_keys = {arena_dup(&c->arena, &key, sizeof key), 1}};
+    struct describe_configs_request *r = c->request;
+    r->resources.items = arena_dup(&c->arena, &resource, sizeof resource);
+    r->resources.count = 1;
+    c->optional = true;
+    poll_call_send(c, 1);
+}
+
+void poll_request_tiering(struct poll *p)
+{
+    const struct model *m = p->draft;
+    struct list_offsets_builder b = {0};
+    if (p->log_dirs_round != p->round || !tiering_is_used(m)) {
+        return;
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; m->topics[i].is_tiered && j < m->topics[i].partition_count; j++) {
+            const struct model_partition *part = &m->topics[i].partitions[j];
+            if (!model_partition_is_reported(part)) {
+                list_offsets_builder_add(&b, part->leader, part->topic->name, part->partition);
+            }
+        }
+    }
+    for (size_t i = 0; i < b.count; i++) {
+        if (poll_can_call(p, b.requests[i].broker)) {
+            request_tiered_offsets(p, &b, i);
+        }
+    }
+    list_offsets_builder_free(&b);
+    for (int i = 0; i < m->broker_count; i++) {
+        if (!m->brokers[i].reports_statistics && poll_can_call(p, m->brokers[i].id)) {
+            request_follower_setting(p, m->brokers[i].id);
+        }
+    }
+}

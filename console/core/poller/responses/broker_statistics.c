@@ -1,0 +1,337 @@
+#include "console/core/poller/responses/broker_statistics.h"
+
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/node_conditions.h"
+#include "console/core/health/broker_pauses.h"
+#include "console/core/health/broker_slowness.h"
+#include "console/core/health/client_failures.h"
+#include "console/core/poller/responses/history.h"
+#include "console/core/poller/responses/numbers.h"
+#include "console/core/poller/responses/tiering.h"
+#include "console/core/snapshot/broker_status.h"
+
+enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
+
+/* A broker may send any value. This bound keeps sums and products from overflowing. */
+static int64_t counter_of(int64_t value)
+{
+    return MAX(0, MIN(value, INT64_C(1) << 52));
+}
+
+static void add_histogram(struct broker_histogram *to,
+                          const struct describe_statistics_response_histogram *from)
+{
+    to->count += counter_of(from->count);
+    to->sum_us += counter_of(from->sum_us);
+    for (int32_t i = 0; i < MIN(from->buckets.count, BROKER_MAX_BUCKETS); i++) {
+        to->buckets[i] += counter_of(from->buckets.items[i]);
+    }
+}
+
+static struct broker_sample sample_of(const struct describe_statistics_response *r,
+                                      const struct broker_status *status)
+{
+    const struct describe_statistics_response_broker *from = r->broker;
+    struct broker_sample s = {
+        .uptime_ms = counter_of(r->uptime_ms),
+        .bytes = {status->bytes_in, counter_of(status->bytes_out - status->console_bytes_out),
+                  status->replication_bytes_in, status->replication_bytes_out}};
+    add_histogram(&s.latencies[LATENCY_PRODUCE], &from->produce_latency);
+    add_histogram(&s.latencies[LATENCY_REQUEST], &from->request_latency);
+    add_histogram(&s.latencies[LATENCY_LOOP], &from->loop_latency);
+    for (int32_t i = 0; i < MIN(from->log_dirs.count, BROKER_MAX_DIRS); i++) {
+        add_histogram(&s.latencies[LATENCY_FSYNC], &from->log_dirs.items[i].sync_latency);
+    }
+    return s;
+}
+
+/* The last bucket has no bound, so the mean or the bound before it stands in. */
+static int64_t p99_us_of(const struct describe_statistics_response_broker *from,
+                         const struct broker_histogram *first, const struct broker_histogram *last,
+                         int64_t mean_us)
+{
+    int64_t count = last->count - first->count;
+    int64_t remaining = count - count / 100;
+    int64_t bound_us = MODEL_UNKNOWN;
+    for (int32_t i = 0; remaining > 0 && i < MIN(from->bucket_bounds_us.count, BROKER_MAX_BUCKETS);
+         i++) {
+        remaining -= MAX(last->buckets[i] - first->buckets[i], 0);
+        bound_us = counter_of(from->bucket_bounds_us.items[i]);
+    }
+    return remaining > 0 ? MAX(bound_us, mean_us) : bound_us;
+}
+
+static void compare_samples(struct broker_status *s,
+                            const struct describe_statistics_response_broker *from,
+                            const struct broker_sample *first, const struct broker_sample *last)
+{
+    bool is_known = last->uptime_ms - first->uptime_ms >= MIN_WINDOW_MS;
+    s->window_ms = is_known ? last->uptime_ms - first->uptime_ms : MODEL_UNKNOWN;
+    for (int i = 0; i < TRAFFIC_KINDS; i++) {
+        int64_t bytes = last->bytes[i] - first->bytes[i];
+        s->bytes_per_s[i] = is_known && bytes >= 0 ? bytes * 1000 / s->window_ms : MODEL_UNKNOWN;
+    }
+    for (int i = 0; i < LATENCY_KINDS; i++) {
+        int64_t count = last->latencies[i].count - first->latencies[i].count;
+        int64_t sum_us = last->latencies[i].sum_us - first->latencies[i].sum_us;
+        s->mean_us[i] = s->p99_us[i] = is_known ? MODEL_NONE : MODEL_UNKNOWN;
+        if (is_known && count > 0) {
+            s->mean_us[i] = counter_of(sum_us / count);
+            s->p99_us[i] =
+                p99_us_of(from, &first->latencies[i], &last->latencies[i], s->mean_us[i]);
+        }
+    }
+}
+
+/* Measures the slowest directory's syncs since the last call, including one that has not ended. */
+static void measure_syncs(struct model *draft, struct model_broker *b,
+                          const struct describe_statistics_response *r, int64_t now_ms)
+{
+    struct broker_counters *c = broker_status_set(draft, b)->counters;
+    const struct describe_statistics_response_log_dir *slowest = NULL;
+    int64_t slowest_ms = -1;
+    bool has_baseline = c->dirs_uptime_ms != 0;
+    if (has_baseline && counter_of(r->uptime_ms) - c->dirs_uptime_ms < MIN_WINDOW_MS) {
+        return;
+    }
+    c->dirs_uptime_ms = counter_of(r->uptime_ms);
+    for (int32_t i = 0; i < MIN(r->broker->log_dirs.count, BROKER_MAX_DIRS); i++) {
+        const struct describe_statistics_response_log_dir *d = &r->broker->log_dirs.items[i];
+        int64_t count = counter_of(d->sync_latency.count) - c->syncs[i].count;
+        int64_t sum_us = counter_of(d->sync_latency.sum_us) - c->syncs[i].sum_us;
+        int64_t sync_ms = has_baseline && count > 0 ? sum_us / count / 1000 : -1;
+        /* An unfinished write can show that the disk is slow, but not that it is fast. */
+        if (sync_ms >= 0 || d->pending_io_ms >= MIN_WINDOW_MS) {
+            sync_ms = MAX(sync_ms, MIN(d->pending_io_ms, INT32_MAX));
+        }
+        c->syncs[i].count += count;
+        c->syncs[i].sum_us += sum_us;
+        if (d->error_code == 0 && sync_ms > slowest_ms) {
+            slowest = d;
+            slowest_ms = sync_ms;
+        }
+    }
+    if (slowest != NULL) {
+        broker_add_sync_time(draft, b, wire_str_dup(&draft->arena, slowest->path), slowest_ms,
+                             now_ms);
+    }
+}
+
+static void read_pauses(struct model *draft, struct model_broker *b,
+                        const struct describe_statistics_response *r, int64_t now_ms)
+{
+    struct broker_counters *c = broker_status_set(draft, b)->counters;
+    struct broker_pauses *pauses = broker_pauses_set(draft, b);
+    int64_t started_ms = now_ms - counter_of(r->uptime_ms);
+    pauses->is_self_reported = r->broker->reports_pauses;
+    if (!pauses->is_self_reported) {
+        return;
+    }
+    pauses->known_since_ms = MAX(started_ms, 1);
+    FOR_EACH_ITEM(from, r->broker->pauses) {
+        if (from->ended_ms > c->pause_uptime_ms && from->ended_ms <= counter_of(r->uptime_ms)) {
+            c->pause_uptime_ms = from->ended_ms;
+            broker_pauses_add(pauses, started_ms + from->ended_ms, counter_of(from->length_ms));
+        }
+    }
+}
+
+static const char *failure_text(struct model *draft, struct wire_str text)
+{
+    text.size = MIN(text.size, TEXT_MAX / 2);
+    return text.size > 0 ? wire_str_dup(&draft->arena, text) : NULL;
+}
+
+static void read_client_failures(struct model *draft, struct model_broker *b,
+                                 const struct describe_statistics_response_broker *from,
+                                 int64_t now_ms)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    int count = MIN(from->client_failures.count, BROKER_MAX_CLIENT_FAILURES);
+    s->reports_client_failures = from->reports_client_failures;
+    s->client_failures = arena_array(&draft->arena, (size_t)count, sizeof *s->client_failures);
+    s->client_failure_count = 0;
+    FOR_EACH(f, from->client_failures.items, count) {
+        if ((uint8_t)f->kind >= CLIENT_FAILURE_KINDS ||
+            (uint8_t)f->state >= CLIENT_FAILURE_STATES) {
+            continue; /* A later release may have more. */
+        }
+        s->client_failures[s->client_failure_count++] =
+            (struct model_client_failure){.broker = b->id,
+                                          .kind = (enum client_failure_kind)f->kind,
+                                          .state = (enum client_failure_state)f->state,
+                                          .user = failure_text(draft, f->user),
+                                          .host = failure_text(draft, f->host),
+                                          .client_id = failure_text(draft, f->client_id),
+                                          .object = failure_text(draft, f->object),
+                                          .error = failure_text(draft, f->error),
+                                          .detail = failure_text(draft, f->detail),
+                                          .is_shared = f->is_shared,
+                                          .count = counter_of(f->count),
+                                          .first_ms = MAX(now_ms - counter_of(f->first_age_ms), 1),
+                                          .last_ms = MAX(now_ms - counter_of(f->last_age_ms), 1)};
+    }
+}
+
+static void find_blocked_dirs(struct model *draft, struct model_broker *b,
+                              const struct describe_statistics_response_broker *from)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    s->full_dir = NULL;
+    s->hung_dir = NULL;
+    for (int32_t i = 0; i < MIN(from->log_dirs.count, BROKER_MAX_DIRS); i++) {
+        const struct describe_statistics_response_log_dir *d = &from->log_dirs.items[i];
+        if (d->is_hung && s->hung_dir == NULL) {
+            s->hung_dir = wire_str_dup(&draft->arena, d->path);
+        }
+        if (d->is_full && s->full_dir == NULL) {
+            s->full_dir = wire_str_dup(&draft->arena, d->path);
+        }
+    }
+}
+
+static void read_identity(struct model *draft, struct broker_status *s,
+                          const struct describe_statistics_response_broker *from)
+{
+    char names[TEXT_MAX] = "";
+    for (int32_t i = 0; i < MIN(from->restart_settings.count, TEXT_MAX); i++) {
+        struct wire_str name = from->restart_settings.items[i];
+        text_add(names, "%s%.*s", i == 0 ? "" : ", ", (int)name.size, name.data);
+    }
+    bool is_listed = from->restart_settings.count >= 0;
+    s->restart_settings = is_listed ? arena_strdup(&draft->arena, names) : NULL;
+    s->restart_count = is_listed ? from->restart_settings.count : MODEL_DENIED;
+    s->version = arena_printf(&draft->arena, "%.*s",
+                              (int)MIN(from->version.size, MAX_VERSION_BYTES), from->version.data);
+}
+
+static void read_history_status(struct model *draft, struct broker_status *s,
+                                const struct describe_statistics_response_broker *r)
+{
+    bool has_losses = r->losses != NULL && r->losses->count > 0;
+    bool has_text = has_losses && r->losses->text.size > 0;
+    s->history_sequence = r->history_sequence;
+    s->loss_count = has_losses ? MIN(r->losses->count, INT32_MAX) : 0;
+    s->loss_ms = has_text ? history_clamp_time(r->losses->time_ms) : 0;
+    s->loss_text = has_text
+                       ? arena_printf(&draft->arena, "%.*s", MIN(r->losses->text.size, TEXT_MAX),
+                                      r->losses->text.data)
+                       : NULL;
+}
+
+void apply_broker_statistics(struct model *draft, struct model_broker *b,
+                             const struct describe_statistics_response *r, int64_t now_ms)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    apply_broker_numbers(s, r->broker->numbers);
+    const struct broker_sample sample = sample_of(r, s);
+    if (s->counters == NULL || s->counters->incarnation != r->incarnation) {
+        if (s->counters != NULL && broker_pauses_of(b)->down_since_ms == 0) {
+            /* No poll saw the restart, because the requests waited for a new connection. */
+            int64_t started_ms = now_ms - sample.uptime_ms;
+            int64_t down_ms = MAX(1, MIN(started_ms - s->read_ms, PAUSE_LIMIT_MS / 2));
+            broker_pauses_add(broker_pauses_set(draft, b), started_ms, down_ms)->is_outage = true;
+        }
+        s->counters = arena_alloc(&draft->arena, sizeof *s->counters);
+        s->counters->incarnation = r->incarnation;
+        s->counters->oldest = s->counters->middle = sample;
+        s->started_ms = MAX(now_ms - sample.uptime_ms, 1);
+    } else if (sample.uptime_ms - s->counters->middle.uptime_ms >= HALF_WINDOW_MS) {
+        s->counters->oldest = s->counters->middle;
+        s->counters->middle = sample;
+    }
+    s->read_ms = now_ms;
+    read_identity(draft, s, r->broker);
+    s->commits_acks_one = r->broker->commits_acks_one;
+    s->doubted_clock_count = MIN(r->broker->doubted_clocks.count, BROKER_MAX_CLOCKS);
+    for (int32_t i = 0; i < s->doubted_clock_count; i++) {
+        s->doubted_clocks[i] = r->broker->doubted_clocks.items[i];
+    }
+    s->sees_diverged_metadata = r->broker->sees_diverged_metadata;
+    read_pauses(draft, b, r, now_ms);
+    read_client_failures(draft, b, r->broker, now_ms);
+    read_history_status(draft, s, r->broker);
+    find_blocked_dirs(draft, b, r->broker);
+    apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
+    compare_samples(s, r->broker, &s->counters->oldest, &sample);
+    measure_syncs(draft, b, r, now_ms);
+}
+
+static const char *copy_share_name(struct model *draft, struct wire_str name)
+{
+    enum { MAX_BYTES = 255 };
+    return arena_printf(&draft->arena, "%.*s", (int)MAX(0, MIN(name.size, MAX_BYTES)),
+                        name.size > 0 ? name.data : "");
+}
+
+static void read_loop_shares(struct model *draft,
+                             const struct describe_statistics_response_condition *from,
+                             struct health_report *report)
+{
+    int count = MIN(from->shares.count, LOOP_MAX_SHARES);
+    if (count <= 0 || !wire_str_is(from->key, node_condition_rules[NODE_LOOP_FULL].key)) {
+        return;
+    }
+    report->shares = arena_array(&draft->arena, (size_t)count, sizeof *report->shares);
+    FOR_EACH(share, from->shares.items, count) {
+        if (share->kind < 0 || share->kind >= LOOP_SHARE_KINDS) {
+            continue;
+        }
+        const char *name = copy_share_name(draft, share->name);
+        report->shares[report->share_count++] =
+            (struct health_share){.kind = (enum loop_share_kind)share->kind,
+                                  .percent = MAX(0, MIN(share->percent, 100)),
+                                  .topic = share->kind == LOOP_SHARE_TOPIC ? name : "",
+                                  .name = share->kind == LOOP_SHARE_TOPIC ? "" : name,
+                                  .user = copy_share_name(draft, share->user),
+                                  .host = copy_share_name(draft, share->host),
+                                  .client_count = MAX(0, MIN(share->client_count, INT16_MAX)),
+                                  .is_node = share->is_node,
+                                  .api_key = MAX(share->api_key, 0),
+                                  .per_second = counter_of(share->per_second),
+                                  .mean_bytes = counter_of(share->mean_bytes)};
+    }
+}
+
+void apply_node_conditions(struct model *draft, int32_t node,
+                           const struct describe_statistics_response *r, int64_t expires_before_ms,
+                           int64_t now_ms)
+{
+    enum { RECENT_MS = 30000 };
+    int capacity = MIN(draft->report_count + r->broker->conditions.count, HEALTH_MAX_REPORTS);
+    struct health_report *reports = arena_array(&draft->arena, (size_t)capacity, sizeof *reports);
+    int count = 0;
+    FOR_EACH(old, draft->reports, draft->report_count) {
+        if (old->node != node && now_ms - old->read_ms <= HEALTH_REPORT_LIFETIME_MS) {
+            reports[count++] = *old;
+        }
+    }
+    FOR_EACH_ITEM(from, r->broker->conditions) {
+        if (count < capacity && (from->expires_ms == 0 || from->expires_ms < expires_before_ms)) {
+            char *detail = TEXT_FORMAT("%.*s", (int)from->detail.size, from->detail.data);
+            if (from->last_age_ms > RECENT_MS) {
+                text_add(detail, ", the last %s ago", TEXT_AGE(counter_of(from->last_age_ms)));
+            }
+            reports[count] =
+                (struct health_report){node, wire_str_dup(&draft->arena, from->key),
+                                       arena_strdup(&draft->arena, detail), .read_ms = now_ms};
+            read_loop_shares(draft, from, &reports[count++]);
+        }
+    }
+    draft->reports = reports;
+    draft->report_count = count;
+}
+
+void apply_derived_condition(struct model *draft, int32_t node, enum node_condition id,
+                             const char *detail, int64_t now_ms)
+{
+    int count = MIN(draft->report_count, HEALTH_MAX_REPORTS - 1);
+    struct health_report *reports = arena_array(&draft->arena, (size_t)count + 1, sizeof *reports);
+    for (int i = 0; i < count; i++) {
+        reports[i] = draft->reports[i];
+    }
+    reports[count] = (struct health_report){node, node_condition_rules[id].key,
+                                            arena_strdup(&draft->arena, detail), .read_ms = now_ms};
+    draft->reports = reports;
+    draft->report_count = count + 1;
+}

@@ -1,0 +1,52 @@
+#include "console/core/poller/responses/mirrors.h"
+
+#include "common/wire/mirror.h"
+#include "console/core/snapshot/mirrors.h"
+
+static int64_t quantity_of(int64_t number)
+{
+    return MIN(MAX(number, 0), FIELD_MAX_QUANTITY);
+}
+
+static struct topic_mirror read_mirror(struct model *draft, struct arena *scratch,
+                                       const struct describe_statistics_response_mirror_topic *from)
+{
+    struct mirror_source source;
+    bool has_source = mirror_source_parse(wire_str_dup(scratch, from->source), &source);
+    struct wire_str text = {from->text.data, MIN(from->text.size, MIRROR_REPORT_TEXT_BYTES)};
+    /* A later release may add a status, which must not pass for a healthy one. */
+    bool is_known = from->status >= 0 && from->status < MIRROR_STATUS_COUNT;
+    return (struct topic_mirror){
+        .source_cluster_id = has_source ? arena_strdup(&draft->arena, source.cluster_id) : "?",
+        .source_topic_id = source.topic_id,
+        .status = is_known ? (enum mirror_status)from->status : MIRROR_STATUS_STOPPED,
+        .status_partitions = MAX(from->status_partitions, 0),
+        .unknown_partitions = MAX(from->unknown_partitions, 0),
+        .lag_records = quantity_of(from->lag_records),
+        .lag_ms = quantity_of(from->lag_ms),
+        .report_age_ms = quantity_of(from->report_age_ms),
+        .first_copy_records = quantity_of(from->first_copy_records),
+        .text = text.size > 0 ? wire_str_dup(&draft->arena, text) : NULL,
+        .text_partition = MAX(from->text_partition, 0)};
+}
+
+void apply_mirror_statistics(struct model *draft,
+                             const struct describe_statistics_response_mirror_section *section,
+                             int64_t now_ms)
+{
+    LOCAL_ARENA(scratch);
+    draft->mirrors_read_ms = now_ms;
+    draft->omitted_mirror_count = MAX(section->omitted_count, 0);
+    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
+        t->mirror = NULL;
+    }
+    FOR_EACH_ITEM(from, section->topics) {
+        struct model_topic *t = from->name.size > 0
+                                    ? model_find_topic(draft, wire_str_dup(&scratch, from->name))
+                                    : NULL;
+        if (t != NULL && t->mirror == NULL && uuid_equal(&t->id, &from->topic_id)) {
+            struct topic_mirror mirror = read_mirror(draft, &scratch, from);
+            t->mirror = arena_dup(&draft->arena, &mirror, sizeof mirror);
+        }
+    }
+}

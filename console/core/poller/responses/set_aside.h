@@ -1,0 +1,9 @@
+/* Applies DescribeSetAside responses to a draft snapshot. */
+#pragma once
+
+#include "common/wire/messages/describe_set_aside.h"
+#include "console/core/snapshot/storage/set_aside_report.h"
+
+/* Adds a page of items or totals to the broker's report. `arena` is the draft's. */
+void apply_set_aside_page(struct arena *arena, int32_t broker, struct set_aside_report *r,
+                          const struct describe_set_aside_response *page);

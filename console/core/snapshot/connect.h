@@ -1,0 +1,101 @@
+/* Kafka Connect in a snapshot. fields/connect_fields.c describes the members. Texts come from the
+ * workers: their secrets are masked, but they must be sanitized for display. */
+#pragma once
+
+#include "console/base/text_format.h"
+#include "console/core/snapshot/model.h"
+
+/* From best to worst. A state that a later release of Kafka adds is CONNECT_UNKNOWN. */
+enum connect_state {
+    CONNECT_RUNNING,
+    CONNECT_PAUSED,
+    CONNECT_STOPPED,
+    CONNECT_RESTARTING,
+    CONNECT_UNKNOWN,
+    CONNECT_UNASSIGNED,
+    CONNECT_FAILED
+};
+extern const char *const connect_state_names[CONNECT_FAILED + 1];
+
+/* The status of a task, or of the connector's own instance. Each text may be NULL. */
+struct connect_status {
+    int32_t task; /* -1 for the connector. */
+    enum connect_state state;
+    const char *worker;
+    const char *cause;
+    const char *trace;
+};
+
+struct connect_topic {
+    const char *name;
+};
+
+struct connect_setting {
+    const char *name;
+    const char *value;
+};
+
+struct model_connector {
+    const char *id; /* "CLUSTER/NAME", or only the name in the default cluster. */
+    const char *cluster;
+    const char *name;
+    const char *type;
+    const char *class_name; /* May be NULL. */
+    const char *group;      /* NULL unless it is a sink. */
+    struct connect_status status;
+    struct connect_status *tasks;
+    int task_count;
+    struct connect_topic *topics;
+    int topic_count;
+    bool has_topics;      /* The topics are known. */
+    int64_t last_seen_ms; /* 0 unless its cluster has stopped responding. */
+    /* Sorted and masked. Only the connector that is being described has it; it is not recorded. */
+    struct connect_setting *config;
+    int config_count;
+};
+
+struct connect_cluster {
+    const char *name;
+    const char *error; /* Why the latest request for its connectors failed, or NULL. */
+    int64_t read_ms;   /* 0 until such a request succeeds. */
+};
+
+struct connect_offset {
+    const char *partition;
+    const char *offset; /* May be NULL. */
+};
+
+struct connect_plugin {
+    const char *cluster;
+    const char *class_name;
+    const char *type;
+    const char *version; /* May be NULL. */
+};
+
+struct model_connect {
+    struct connect_cluster *clusters;
+    int cluster_count;
+    struct model_connector *connectors; /* Sorted by id. */
+    int connector_count;
+    /* The rest is read on demand, and is not recorded. */
+    const char *offsets_of; /* The connector as poll_scope names it, or NULL. */
+    struct connect_offset *offsets;
+    int offset_count;
+    struct connect_plugin *plugins;
+    int plugin_count;
+};
+
+/* Returns m->connect, or an empty placeholder. */
+const struct model_connect *connect_of(const struct model *m);
+#define FOR_EACH_CONNECTOR(c, m)                                                                   \
+    FOR_EACH(c, connect_of(m)->connectors, connect_of(m)->connector_count)
+
+int connector_compare(const void *left, const void *right);
+/* Finds a connector by "[CLUSTER/]NAME", as connect_config_resolve() reads it, or returns NULL. */
+const struct model_connector *connector_find(const struct model *m, const char *argument);
+/* A connector stays RUNNING when its task fails, so this returns the worst status of them all. */
+const struct connect_status *connector_worst_status(const struct model_connector *c);
+int connector_count_tasks(const struct model_connector *c, enum connect_state state);
+bool connector_uses_topic(const struct model_connector *c, const char *topic);
+/* Appends a text such as "numbers writes, archive reads (FAILED)" to `out`, and returns it. */
+char *connect_describe_topic(const struct model *m, const char *topic, char out[TEXT_MAX]);

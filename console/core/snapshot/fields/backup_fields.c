@@ -1,0 +1,169 @@
+/* The fields of backups and restores. See rows.h for the notation. */
+#include "common/wire/messages/describe_backup.h"
+#include "common/wire/messages/list_blocked_principals.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "console/base/time_format.h"
+#include "console/core/snapshot/fields/rows.h"
+#include "console/core/snapshot/storage/backup.h"
+
+/* clang-format off */
+#define OWNER struct partition_backup_health
+static struct field_table backup_health_fields = TABLE(
+    {1, AT(state), FIELD_BOUNDED, .max = BACKUP_STATE_DAMAGED},
+    {2, AT(checked_ms), FIELD_TIME},
+    {3, AT(message), FIELD_TEXT},
+    {4, AT(purge_before_ms), FIELD_QUANTITY},
+    {5, AT(unknown_objects), FIELD_QUANTITY},
+    {6, AT(loss_point_ms), FIELD_QUANTITY},
+    {7, AT(loss_start_offset), FIELD_NUMBER},
+    {8, AT(loss_end_offset), FIELD_NUMBER},
+    {9, AT(is_history_at_risk), FIELD_FLAG},
+);
+#undef OWNER
+
+#define OWNER struct partition_backup
+struct field_table partition_backup_fields = TABLE(
+    {1, AT(end_offset), FIELD_NUMBER, JSON("end_offset", COUNT, "A restore reaches this offset")},
+    {2, AT(exposed_since_ms), FIELD_TIME,
+        JSON("exposed_since_ms", TIME_OR_0, "When the oldest record beyond it arrived")},
+    {3, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the backup fails")},
+    {4, AT(target_ms), FIELD_QUANTITY},
+    {5, AT(health), FIELD_OPTIONAL, .of = &backup_health_fields},
+);
+#undef OWNER
+
+#define OWNER struct restore_note
+static struct field_table note_fields = TABLE(
+    {1, AT(text), FIELD_NAME, JSON("description", TEXT, "One difference")},
+);
+#undef OWNER
+
+#define OWNER struct model_restore
+struct field_table restore_fields = TABLE(
+    {1, AT(topic), FIELD_NAME, TOPIC},
+    {2, AT(key_prefix), FIELD_NAME, JSON("source", TEXT, "The source's key prefix")},
+    {3, AT(cluster_id), FIELD_NAME, JSON("source_cluster_id", TEXT, "The source's cluster")},
+    {4, AT(source_id), FIELD_BYTES, JSON("source_topic_id", UUID, "The topic's id there")},
+    {5, AT(is_done), FIELD_FLAG, JSON("done", FLAG, "Clients can use the topic")},
+    {6, AT(is_taking_over), FIELD_FLAG},
+    {14, AT(has_omission), FIELD_FLAG},
+    {15, AT(at_ms), FIELD_TIME},
+    {7, AT(partitions_done), FIELD_QUANTITY, JSON("partitions_done", COUNT, "Restored partitions")},
+    {8, AT(total_bytes), FIELD_QUANTITY, OUTPUT("total_bytes", BYTES, "of", "The data to restore")},
+    {9, AT(restored_bytes), FIELD_QUANTITY,
+        OUTPUT("restored_bytes", BYTES, "restored", "The data downloaded or borrowed")},
+    {10, AT(borrowed_segments), FIELD_QUANTITY,
+        OUTPUT("borrowed_segments", COUNT, "borrowed", "Segments that only the source has")},
+    {11, AT(aborted_count), FIELD_QUANTITY,
+        JSON("aborted_transactions", COUNT, "Those without an outcome, once for each partition")},
+    {12, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the restore or the take-over fails")},
+    {13, LIST(notes, note_count), .of = &note_fields,
+        JSON("differences", LIST, "Up to 100 omissions, aborted transactions and changed offsets")},
+);
+#undef OWNER
+
+/* The tables below describe responses, which only shell commands print. */
+#define OWNER struct describe_backup_response_topic
+GETTER(get_stored_name, wire_str_dup(at->arena, it->name))
+GETTER(get_stored_records, it->is_tiered ? "tiered" : it->is_backed_up ? "copied" : "none")
+GETTER(get_stored_deleted, it->deleted_ms != 0)
+/* The parent has the totals of the topic's partitions. */
+#define TOTALS ((const struct describe_backup_response_partition *)at->parent)
+GETTER(get_total_points, TOTALS->point_count)
+GETTER(get_total_oldest, TOTALS->point_count > 0 ? TOTALS->oldest_point_ms : TOTALS->point_count)
+GETTER(get_total_bytes, TOTALS->point_count > 0 ? TOTALS->stored_bytes : TOTALS->point_count)
+#undef TOTALS
+struct field_table catalog_topic_fields = TABLE(
+    {DERIVED(get_stored_name), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id in the source")},
+    {MEMBER(partition_count), OUTPUT("partitions", COUNT, "partitions", "Its partitions")},
+    {DERIVED(get_stored_records), OUTPUT("records", TEXT, "records", "`tiered`, `copied`, `none`")},
+    {DERIVED(get_stored_deleted), OUTPUT("deleted", FLAG, "deleted", "It was deleted")},
+    {DERIVED(get_total_points),
+        OUTPUT("points", COUNT, "points", "The most restore points of any partition")},
+    {DERIVED(get_total_oldest),
+        OUTPUT("oldest_point_ms", TIME, "since (UTC)", "All partitions have a point this old")},
+    {DERIVED(get_total_bytes), OUTPUT("stored_bytes", BYTES, "stored", "What all points keep")},
+);
+#undef OWNER
+
+#define OWNER struct describe_backup_response_partition
+GETTER(get_stored_topic, (const char *)at->parent)
+GETTER(get_stored_newest, it->max_timestamp_ms > 0 ? it->max_timestamp_ms : MODEL_NONE)
+GETTER(get_stored_time, it->time_ms > 0 ? it->time_ms : MODEL_NONE)
+GETTER(get_stored_oldest, it->point_count > 0 ? it->oldest_point_ms : MODEL_NONE)
+GETTER(get_stored_loss, it->loss_point_ms > 0 ? it->loss_point_ms : MODEL_NONE)
+struct field_table catalog_partition_fields = TABLE(
+    {DERIVED(get_stored_topic), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {MEMBER(partition), OUTPUT("partition", ID, "partition", "The partition")},
+    {MEMBER(log_start_offset), OUTPUT("log_start_offset", COUNT, "start", "The first offset")},
+    {MEMBER(end_offset), OUTPUT("end_offset", COUNT, "end", "The offset after the last")},
+    {DERIVED(get_stored_newest),
+        OUTPUT("max_timestamp_ms", TIME, "newest (UTC)", "The highest record timestamp")},
+    {MEMBER(size_bytes), OUTPUT("size_bytes", BYTES, "size", "The size of the segments")},
+    {MEMBER(segment_count), OUTPUT("segments", COUNT, "segments", "Their number")},
+    {MEMBER(borrowed_segment_count),
+        OUTPUT("borrowed_segments", COUNT, "borrowed", "Those of another source")},
+    {MEMBER(open_transaction_count), JSON("open_transactions", COUNT, "A restore aborts them")},
+    {MEMBER(problem_count), OUTPUT("problems", COUNT, "problems", "Gaps and unusable objects")},
+    {DERIVED(get_stored_time), JSON("point_ms", TIME, "The point that the fields above describe")},
+    {MEMBER(point_count), OUTPUT("points", COUNT, "points", "All restore points")},
+    {DERIVED(get_stored_oldest), OUTPUT("oldest_point_ms", TIME, "since (UTC)", "The oldest one")},
+    {MEMBER(stored_bytes), OUTPUT("stored_bytes", BYTES, "stored", "What all points keep")},
+    {DERIVED(get_stored_loss), JSON("loss_point_ms", TIME, "The last point before a loss")},
+);
+#undef OWNER
+
+#define OWNER struct describe_backup_response_point
+GETTER(get_point_topic, ((const struct backup_point_owner *)at->parent)->topic)
+GETTER(get_point_partition, ((const struct backup_point_owner *)at->parent)->partition)
+GETTER(get_point_at, arena_printf(at->arena, "%sZ", time_format_utc(it->time_ms, TEXT_BUFFER)))
+struct field_table catalog_point_fields = TABLE(
+    {DERIVED(get_point_topic), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {DERIVED(get_point_partition), OUTPUT("partition", ID, "partition", "The partition")},
+    {DERIVED(get_point_at), OUTPUT("at", TEXT, "at", "The value of `--at` that selects it")},
+    {MEMBER(time_ms), JSON("point_ms", TIME, "When it was written")},
+    {MEMBER(log_start_offset), OUTPUT("log_start_offset", COUNT, "start", "The first offset")},
+    {MEMBER(end_offset), OUTPUT("end_offset", COUNT, "end", "The offset after the last")},
+    {MEMBER(size_bytes), OUTPUT("size_bytes", BYTES, "size", "Its segments, which points share")},
+    {MEMBER(precedes_loss),
+        OUTPUT("precedes_loss", FLAG, "before loss", "It stays until it is purged")},
+);
+#undef OWNER
+
+#define OWNER struct list_deleted_topics_response_topic
+GETTER(get_held_name, wire_str_dup(at->arena, it->name))
+GETTER(get_held_by, wire_str_dup(at->arena, it->deleted_by))
+GETTER(get_held_expiry, it->expires_ms > 0 ? it->expires_ms : MODEL_NONE)
+GETTER(get_held_backup, it->backup_expires_ms > 0 ? it->backup_expires_ms : MODEL_NONE)
+GETTER(get_held_since, it->deleted_ms > 0 ? it->deleted_ms : MODEL_NONE)
+GETTER(get_held_purge, it->purge_status.size > 0 ? wire_str_dup(at->arena, it->purge_status) : NULL)
+struct field_table held_topic_fields = TABLE(
+    {DERIVED(get_held_name), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id")},
+    {MEMBER(partition_count), OUTPUT("partitions", COUNT, "partitions", "Its partitions")},
+    {MEMBER(lost_partition_count),
+        OUTPUT("lost_partitions", COUNT, "lost", "Those without a complete replica")},
+    {DERIVED(get_held_by), OUTPUT("deleted_by", PRINCIPAL, "deleted by", "A principal")},
+    {DERIVED(get_held_since), OUTPUT("deleted_ms", TIME, "deleted (UTC)", "When it was deleted")},
+    {DERIVED(get_held_expiry),
+        OUTPUT("expires_ms", TIME, "expires (UTC)", "Until then it is held, and can be undeleted")},
+    {DERIVED(get_held_backup),
+        OUTPUT("backup_expires_ms", TIME, "backup until", "Until then it has restore points")},
+    {MEMBER(incomplete_partition_count),
+        OUTPUT("incomplete_partitions", COUNT, "incomplete",
+               "The partitions whose restore points may lack the newest records")},
+    {DERIVED(get_held_purge), OUTPUT("purge", TEXT, "purge", "What an unfinished purge waits for")},
+);
+#undef OWNER
+
+#define OWNER struct list_blocked_principals_response_principal
+GETTER(get_blocked_name, wire_str_dup(at->arena, it->name))
+GETTER(get_blocked_by, wire_str_dup(at->arena, it->blocked_by))
+struct field_table blocked_user_fields = TABLE(
+    {DERIVED(get_blocked_name), OUTPUT("principal", PRINCIPAL, "principal", "The blocked user")},
+    {DERIVED(get_blocked_by), OUTPUT("blocked_by", PRINCIPAL, "blocked by", "A principal")},
+    {MEMBER(blocked_ms), OUTPUT("blocked_ms", TIME, "blocked (UTC)", "When it was blocked")},
+);
+#undef OWNER
+/* clang-format on */

@@ -1,0 +1,61 @@
+/* The fields of mirror topics. See rows.h for the notation. */
+#include "console/core/snapshot/fields/rows.h"
+#include "console/core/snapshot/mirrors.h"
+
+/* clang-format off */
+#define OWNER struct topic_mirror
+struct field_table topic_mirror_fields = TABLE(
+    {1, AT(source_cluster_id), FIELD_NAME, HASHED("cluster")},
+    {2, AT(source_topic_id), FIELD_BYTES},
+    {3, AT(status), FIELD_BOUNDED, .max = MIRROR_STATUS_COUNT - 1},
+    {4, AT(status_partitions), FIELD_BOUNDED, .max = INT32_MAX},
+    {5, AT(unknown_partitions), FIELD_BOUNDED, .max = INT32_MAX},
+    {6, AT(lag_records), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
+    {7, AT(lag_ms), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
+    {8, AT(report_age_ms), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
+    {9, AT(first_copy_records), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
+    {10, AT(text), FIELD_TEXT},
+    {11, AT(text_partition), FIELD_BOUNDED, .max = INT32_MAX},
+);
+#undef OWNER
+
+#define OWNER struct model_topic
+#define OF_MIRROR(member, otherwise) (it->mirror != NULL ? it->mirror->member : (otherwise))
+GETTER(get_source, OF_MIRROR(source_cluster_id, NULL))
+GETTER(get_source_topic, it->mirror == NULL || uuid_is_zero(&it->mirror->source_topic_id)
+       ? NULL : arena_strdup(at->arena, UUID_TEXT(&it->mirror->source_topic_id)))
+GETTER(get_state, it->mirror != NULL && mirrors_are_current(m)
+       ? mirror_status_name(it->mirror->status) : NULL)
+GETTER(get_state_partitions, OF_MIRROR(status_partitions, MODEL_NONE))
+GETTER(get_lag_records, mirrors_lag_records(m, it))
+GETTER(get_lag_ms, mirrors_lag_ms(m, it))
+GETTER(get_report_age,
+       value_read_at(value_number(OF_MIRROR(report_age_ms, MODEL_NONE)), m, m->mirrors_read_ms))
+GETTER(get_first_copy, mirrors_first_copy_percent(it))
+GETTER(get_text, OF_MIRROR(text, NULL))
+GETTER(get_text_partition, OF_MIRROR(text, NULL) != NULL ? it->mirror->text_partition : MODEL_NONE)
+struct field_table mirror_fields = TABLE(
+    {MEMBER(name), OUTPUT("topic", TEXT, "topic", "The mirror topic")},
+    {DERIVED(get_source), OUTPUT("source_cluster_id", TEXT, "source", "The source's cluster id")},
+    {DERIVED(get_source_topic), JSON("source_topic_id", TEXT,
+        "The topic's id there; `null` if the source has no topic ids")},
+    {DERIVED(get_state), OUTPUT("state", TEXT, "state",
+        "The worst [state](../../broker/docs/monitoring.md#mirrors) of a partition: "
+        "`following`, `starting`, `first-copy`, `behind`, `incomplete`, `retrying`, `stopped` or "
+        "`silent`")},
+    {DERIVED(get_state_partitions),
+        JSON("state_partitions", COUNT, "The partitions that are in this state")},
+    {DERIVED(get_lag_records), OUTPUT("lag_records", COUNT, "lag",
+        "The offsets that the mirror last saw on the source and has not copied")},
+    {DERIVED(get_lag_ms), OUTPUT("lag_ms", DURATION, "time lag",
+        "The topic has all that its source had this long ago")},
+    {DERIVED(get_report_age), OUTPUT("report_age_ms", DURATION, "last report",
+        "The longest time for which a partition has had no report")},
+    {DERIVED(get_first_copy), JSON("first_copy_percent", COUNT,
+        "The progress of the first copy, by offsets; `null` once it is complete")},
+    {DERIVED(get_text), OUTPUT("message", TEXT_OR_NONE, "message",
+        "The mirror's cause and remedy for the worst partition, or a notice")},
+    {DERIVED(get_text_partition), JSON("message_partition", ID, "That partition")},
+);
+#undef OWNER
+/* clang-format on */

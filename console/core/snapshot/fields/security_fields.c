@@ -1,0 +1,186 @@
+/* The fields of users, ACLs, quotas, certificates and tokens. See rows.h for the notation. */
+
+#include "console/core/snapshot/fields/rows.h"
+#include "console/core/snapshot/policy_usage.h"
+#include "console/core/snapshot/security.h"
+#include "console/core/snapshot/security_names.h"
+
+static struct field_value list_entities(const struct field_source *at)
+{
+    const struct security_entry *e = at->item;
+    struct field_value entities = {0};
+    /* Only the entry's name, "quota TYPE=NAME... KEY", also has the types that Kafka lacks. */
+    for (char *rest = arena_strdup(at->arena, e->name); rest != NULL;) {
+        char *name = strsep(&rest, " ");
+        const char *word = strsep(&name, "=");
+        if (name != NULL) {
+            const struct quota_entity_info *known =
+                ARRAY_FIND(info, quota_entities, QUOTA_ENTITIES, str_equal(info->word, word));
+            struct field_entry *entry = value_append(at->arena, &entities);
+            entry->name = known != NULL ? known->type : word;
+            entry->text = strcmp(name, "*") == 0 ? NULL : security_unescape(at->arena, name);
+        }
+    }
+    return entities;
+}
+
+static struct field_value list_entries(const struct model *m, const char *principal,
+                                       enum security_kind kind)
+{
+    struct security_list own = security_of_principal(m->security.entries[kind], principal);
+    bool is_read = m->parts[security_kinds[kind].part].read_ms != 0;
+    return value_list(own.items, is_read ? own.count : MODEL_UNKNOWN);
+}
+
+/* clang-format off */
+#define OWNER struct acl
+static struct field_table acl_fields = TABLE(
+    {0, AT(id), FIELD_BYTES},
+    {0, AT(resource_type), FIELD_BYTES},
+    {0, AT(pattern_type), FIELD_BYTES},
+    {0, AT(operation), FIELD_BYTES},
+    {0, AT(permission_type), FIELD_BYTES},
+    {0, AT(resource_name), FIELD_TEXT},
+    {0, AT(principal), FIELD_TEXT},
+    {0, AT(host), FIELD_TEXT},
+);
+#undef OWNER
+
+#define OWNER struct security_entry
+struct field_table security_entry_fields = TABLE(
+    {0, AT(kind), FIELD_NUMBER},
+    {0, AT(name), FIELD_TEXT},
+    {0, AT(value), FIELD_TEXT},
+    {0, AT(principal), FIELD_TEXT},
+    {0, AT(mechanism), FIELD_NUMBER},
+    {0, AT(acl), FIELD_STRUCT, .of = &acl_fields},
+    {0, ARRAY(entity), FIELD_TEXT},
+    {0, AT(quota), FIELD_TEXT},
+    {0, AT(prefix), FIELD_TEXT},
+    {0, AT(used), FIELD_NUMBER},
+);
+
+GETTER(get_credential_mechanism, sasl_mechanism_name(it->mechanism))
+GETTER(get_credential_iterations, strtol(it->value, NULL, 10))
+static struct field_table credential_fields = TABLE(
+    {DERIVED(get_credential_mechanism), JSON("mechanism", TEXT, "The SCRAM mechanism")},
+    {DERIVED(get_credential_iterations), JSON("iterations", COUNT, "Its iteration count")},
+);
+
+GETTER(get_rule_permission, security_permission_word(it->acl.permission_type))
+GETTER(get_rule_operation, acl_operation_name(it->acl.operation))
+GETTER(get_rule_resource_type, acl_resource_type_name(it->acl.resource_type))
+GETTER(get_rule_pattern, it->acl.pattern_type == ACL_PREFIXED ? "prefixed"
+    : it->acl.pattern_type == ACL_LITERAL ? "literal" : "unknown")
+GETTER(get_rule_resource_word, security_resource_word(at->arena, &it->acl))
+struct field_table rule_fields = TABLE(
+    {MEMBER(acl.principal), JSON("principal", TEXT, "Such as `User:alice`")},
+    {DERIVED(get_rule_permission),
+        OUTPUT("permission", TEXT, "rule", "`allow`, `deny` or `unknown`")},
+    {DERIVED(get_rule_operation), OUTPUT("operation", TEXT, "operation", "The operation")},
+    {DERIVED(get_rule_resource_type), JSON("resource_type", TEXT, "The resource's type")},
+    {MEMBER(acl.resource_name), JSON("resource", TEXT, "Its name or prefix")},
+    {DERIVED(get_rule_pattern), JSON("pattern", TEXT, "`literal`, `prefixed` or `unknown`")},
+    {MEMBER(acl.host), JSON("host", TEXT, "The client's host, or `*`")},
+    {DERIVED(get_rule_resource_word), COLUMN("resource_word", TEXT, "resource")},
+);
+
+struct field_table quota_fields = TABLE(
+    {DERIVED(list_entities), JSON("entity", MAP,
+        "Maps `user`, `client-id` or `ip` to a name, or to `null` for the default")},
+    {MEMBER(quota), OUTPUT("quota", TEXT, "Kafka name", "Kafka's name of the quota")},
+    {MEMBER(value), JSON("limit", DECIMAL, "The limit, in Kafka's unit")},
+);
+
+#define USAGE policy_usage_of(m, it->prefix)
+GETTER(get_policy_disk, value_sum(USAGE.disk_bytes, USAGE.is_complete))
+GETTER(get_policy_set_aside, value_sum(USAGE.set_aside_bytes, USAGE.is_complete))
+struct field_table policy_fields = TABLE(
+    {MEMBER(prefix), JSON("prefix", TEXT, "The start of the topics' names; empty for all topics")},
+    {MEMBER(quota), OUTPUT("rule", TEXT, "rule", "The rule's name")},
+    {MEMBER(value), JSON("allowed", TEXT, "Its range, values, pattern or limit, in Kafka's units")},
+    {MEMBER(used), JSON("used", COUNT, "The current amount of a total; otherwise `null`")},
+    {DERIVED(get_policy_disk), OUTPUT("disk_bytes", BYTES, "on disk",
+        "The disk space of the prefix's topics, for one replica of each partition")},
+    {DERIVED(get_policy_set_aside), OUTPUT("set_aside_bytes", BYTES, "set aside",
+        "The part of it that is set aside, such as held topics")},
+);
+#undef OWNER
+
+#define OWNER char /* A user is the name of a principal. */
+GETTER(get_user_principal, it)
+GETTER(get_user_credentials, list_entries(m, it, SECURITY_USER))
+GETTER(get_user_acls, list_entries(m, it, SECURITY_ACL))
+GETTER(get_user_quotas, list_entries(m, it, SECURITY_QUOTA))
+struct field_table user_fields = TABLE(
+    {DERIVED(get_user_principal), JSON("principal", TEXT, "Such as `User:alice`")},
+    {DERIVED(get_user_credentials), .of = &credential_fields,
+        JSON("credentials", LIST, "`null` if hidden")},
+    {DERIVED(get_user_acls), .of = &rule_fields, JSON("acls", LIST, "`null` if hidden")},
+    {DERIVED(get_user_quotas), .of = &quota_fields, JSON("quotas", LIST, "`null` if hidden")},
+);
+#undef OWNER
+
+#define OWNER struct security_list
+static struct field_table security_list_fields = TABLE(
+    {0, LIST(items, count), .of = &security_entry_fields},
+);
+#undef OWNER
+
+#define OWNER struct model_certificate
+GETTER(get_certificate_left, it->expires_ms - model_now_ms(m))
+struct field_table certificate_fields = TABLE(
+    {1, AT(broker), FIELD_NUMBER, JSON("broker", BROKER, "`null` for the console's own")},
+    {2, AT(subject), FIELD_NAME, HASHED("subject"),
+        OUTPUT("subject", TEXT, "issued to", "The subject")},
+    {3, AT(expires_ms), FIELD_TIME, OUTPUT("expires_ms", TIME_OR_0, "expires (UTC)", "The expiry")},
+    {DERIVED(get_certificate_left), COLUMN("left_ms", DURATION, "left")},
+    {4, AT(is_issuer), FIELD_FLAG},
+    {5, AT(expiring), FIELD_FLAG},
+);
+#undef OWNER
+
+#define OWNER struct model_token
+GETTER(get_token_left, it->expires_ms - model_now_ms(m))
+GETTER(get_token_renewable, (it->expires_ms > model_now_ms(m) ? it->max_ms : 0) - model_now_ms(m))
+struct field_table token_fields = TABLE(
+    {0, AT(id), FIELD_TEXT, OUTPUT("id", TEXT, "token id", "The token's id")},
+    {0, AT(owner), FIELD_TEXT, OUTPUT("owner", PRINCIPAL, "owner", "Its owner")},
+    {0, AT(requester), FIELD_TEXT, OUTPUT("requester", PRINCIPAL, "created by", "Its creator")},
+    {0, AT(renewers), FIELD_TEXT,
+        OUTPUT("renewers", TEXT, "renewers", "Principals, with `; ` between them")},
+    {0, AT(issued_ms), FIELD_TIME, OUTPUT("issued_ms", TIME_OR_0, "created (UTC)", "Its creation")},
+    {0, AT(expires_ms), FIELD_TIME, JSON("expires_ms", TIME_OR_0, "Its expiry")},
+    {0, AT(max_ms), FIELD_TIME, JSON("max_ms", TIME_OR_0, "The limit on renewals")},
+    {DERIVED(get_token_left), COLUMN("left_ms", DURATION, "left")},
+    {DERIVED(get_token_renewable), COLUMN("renewable_ms", DURATION, "renewable")},
+);
+#undef OWNER
+
+#define OWNER struct policy_usage
+static struct field_table policy_usage_fields = TABLE(
+    {0, AT(prefix), FIELD_TEXT},
+    {0, AT(limit_bytes), FIELD_NUMBER},
+    {0, AT(disk_bytes), FIELD_NUMBER},
+    {0, AT(set_aside_bytes), FIELD_NUMBER},
+    {0, AT(is_complete), FIELD_FLAG},
+);
+#undef OWNER
+
+#define OWNER struct model_security
+struct field_table security_fields = TABLE(
+    {1, AT(restricted), FIELD_FLAG},
+    {2, LIST(certificates, certificate_count), .of = &certificate_fields},
+    {3, AT(describes_all), FIELD_FLAG},
+    {0, AT(reads_nothing), FIELD_FLAG},
+    /* Recordings are passed around, so they hold no users, ACLs, quotas or tokens. */
+    {0, LIST(tokens, token_count), .of = &token_fields},
+    {0, ARRAY(entries), FIELD_STRUCT, .of = &security_list_fields},
+    {0, AT(principal), FIELD_TEXT},
+    {0, AT(policy_warning), FIELD_TEXT},
+    {0, LIST(usages, usage_count), .of = &policy_usage_fields},
+    {0, AT(no_authorizer), FIELD_FLAG},
+    {0, AT(has_probed_authorizer), FIELD_FLAG},
+);
+#undef OWNER
+/* clang-format on */

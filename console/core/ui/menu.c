@@ -1,0 +1,404 @@
+/* The menu stores only its filter and its cursor. Its entries are derived again for each key and
+ * frame, because each poll replaces the objects. */
+#include "console/core/ui/menu.h"
+
+#include "console/core/engine/marked.h"
+#include "console/core/snapshot/broker_status.h"
+#include "console/core/term/panel.h"
+#include "console/core/text/security_syntax.h"
+#include "console/core/ui/commands.h"
+#include "console/core/ui/ui_internal.h"
+
+enum { MAX_ENTRIES = 64 };
+
+struct entry {
+    const struct row_action *action;
+    struct object object;
+    enum input input; /* INPUT_NONE if an earlier entry has the action's key. */
+};
+
+struct entries {
+    struct entry items[MAX_ENTRIES];
+    int count;
+};
+
+static void list_entries(const struct view *v, struct entries *out)
+{
+    bool is_taken[INPUT_COUNT] = {false};
+    out->count = 0;
+    for (enum object_role role = 0; role < OBJECT_ROLE_COUNT; role++) {
+        struct object o = object_selected(v, role);
+        for (const struct row_action *a = row_actions; a->label != NULL; a++) {
+            if ((a->kinds & o.kind) != 0 && !ARRAY_ANY(e, out->items, out->count, e->action == a) &&
+                !(a->needs_barnabas && model_has_only_kafka_apis(v->model))) {
+                ASSERT(out->count < MAX_ENTRIES);
+                out->items[out->count++] =
+                    (struct entry){a, o, is_taken[a->input] ? INPUT_NONE : a->input};
+                is_taken[a->input] = true;
+            }
+        }
+    }
+}
+
+/* Returns the command with which `line` starts, or NULL if `line` is NULL. */
+static const struct command *find_command(const struct ui *ui, const char *line)
+{
+    struct command_words w;
+    struct command_call call;
+    command_split(text_or(line, ""), &w);
+    return w.count > 0 && command_resolve(ui->grammar, w.words, w.count, &call) ? call.command
+                                                                                : NULL;
+}
+
+/* Returns why the entry is unavailable, or NULL. */
+static const char *find_obstacle(const struct ui *ui, const struct entry *e)
+{
+    const struct row_action *a = e->action;
+    const struct object *o = &e->object;
+    const struct command *c = find_command(ui, a->line);
+    bool writes = c != NULL && (command_is_action(c) || c->access == COMMAND_WRITES);
+    bool needs_row = a->line == NULL || a->takes_marks || strchr(a->line, '{') != NULL;
+    if (writes && action_dialog_find_obstacle(ui) != NULL) {
+        return action_dialog_find_obstacle(ui);
+    }
+    if (o->kind != OBJECT_SCREEN && o->view->model == NULL && o->view->ops->parts != 0) {
+        return "the cluster has not responded yet";
+    }
+    if (needs_row && o->mark_count > 1 && !a->takes_marks) {
+        return "several rows are marked; U unmarks them";
+    }
+    if (needs_row && o->mark_count <= 1 && o->name == NULL) {
+        return "no row is selected";
+    }
+    return a->find_obstacle != NULL ? a->find_obstacle(o) : NULL;
+}
+
+static const char *fill_placeholder(struct arena *arena, const char *at, const struct object *o)
+{
+    if (starts_with(at, "{number}")) {
+        return o->number < 0 ? "" : arena_printf(arena, "%d", (int)o->number);
+    }
+    if (starts_with(at, "{user}")) {
+        return security_escape(arena, security_user_name(o->name));
+    }
+    if (o->name == NULL && !starts_with(at, "{names}")) {
+        return MARKED_ARGUMENT;
+    }
+    if (o->name == NULL) {
+        const char *names = "";
+        FOR_EACH(row, o->view->table.rows, o->view->table.row_count) {
+            if (object_includes_row(o, row) && strlen(names) < PROMPT_MAX_BYTES) {
+                names = arena_printf(arena, "%s %s", names, command_quote(arena, row->id.name));
+            }
+        }
+        return names;
+    }
+    ASSERT(starts_with(at, "{id}") || starts_with(at, "{name"));
+    const char *word = starts_with(at, "{id}") ? object_spell(arena, o) : o->name;
+    return word[0] == '\0' ? "''" : command_quote(arena, word);
+}
+
+static const char *fill_line(struct arena *arena, const struct entry *e)
+{
+    const char *line = "";
+    const char *rest = e->action->line;
+    for (const char *at; (at = strchr(rest, '{')) != NULL; rest = at + strcspn(at, "}") + 1) {
+        line = arena_printf(arena, "%s%.*s%s", line, (int)(at - rest), rest,
+                            fill_placeholder(arena, at, &e->object));
+    }
+    return arena_printf(arena, "%s%s", line, rest);
+}
+
+static bool opens_prompt(const struct row_action *a)
+{
+    return a->line != NULL && (ends_with(a->line, " ") || ends_with(a->line, "="));
+}
+
+/* Only the entry selects a form. A group that is named --members must not. */
+static const struct command *find_entry_command(const struct ui *ui, const struct row_action *a,
+                                                const char *line)
+{
+    struct command_words w;
+    struct command_call call;
+    const struct command *c = find_command(ui, a->line);
+    command_split(line, &w);
+    bool is_command = command_resolve_name(ui->grammar, w.words, w.count, &call);
+    ASSERT(c != NULL && is_command);
+    return command_form_option(c) != NULL ? c : call.command;
+}
+
+/* Returns `line` without its noun, its verb and the option of its form. */
+static const char *remove_name(struct arena *arena, const struct command *c, const char *line)
+{
+    const char *option = command_form_option(c);
+    size_t size = option == NULL ? strlen(c->name) : (size_t)(option - c->name) - 1;
+    ASSERT(strncmp(line, c->name, size) == 0);
+    line += size;
+    if (option == NULL) {
+        return line;
+    }
+    const char *at = strstr(line, TEXT_FORMAT(" %s ", option));
+    at = at != NULL ? at : strrchr(line, ' ');
+    return arena_printf(arena, "%.*s%s", (int)(at - line), line, at + 1 + strlen(option));
+}
+
+static void run_line(struct ui *ui, const struct entry *e)
+{
+    LOCAL_ARENA(arena);
+    const struct row_action *a = e->action;
+    const char *line = a->format != NULL ? a->format(&arena, &e->object) : fill_line(&arena, e);
+    const struct command *c = find_entry_command(ui, a, line);
+    const char *arguments = remove_name(&arena, c, line);
+    /* Clients choose names, and a name must not pass for an option. */
+    bool takes_options = command_is_action(c) || command_next_form(c) != NULL;
+    if (takes_options && (strstr(arguments, " -") != NULL || strstr(arguments, " '-") != NULL)) {
+        line = arena_printf(&arena, "%s --%s", c->name, arguments);
+    }
+    if (strlen(line) >= PROMPT_MAX_BYTES) {
+        /* A shortened name could match another object. */
+        UI_WARN(ui, "the command would be too long; run barnabas %s in a shell", c->name);
+    } else if (opens_prompt(a)) {
+        command_open_prompt(ui, line);
+    } else {
+        command_run(ui, line);
+    }
+}
+
+static void run_entry(struct ui *ui, const struct entry *e)
+{
+    const char *obstacle = find_obstacle(ui, e);
+    ui->menu.open = false;
+    if (obstacle != NULL) {
+        UI_WARN(ui, "cannot %.*s: %s", (int)strcspn(e->action->label, ":"), e->action->label,
+                obstacle);
+    } else if (e->action->run != NULL) {
+        e->action->run(ui, &e->object);
+    } else {
+        run_line(ui, e);
+    }
+}
+
+/* Returns the entry that has the key, or one without an action. On a row that has nothing to open,
+ * Enter edits. */
+static struct entry find_key(const struct view *v, enum input input)
+{
+    struct entries all;
+    list_entries(v, &all);
+    FOR_EACH(e, all.items, input != INPUT_NONE ? all.count : 0) {
+        if (e->input == input || (input == INPUT_OPEN && e->input == INPUT_EDIT &&
+                                  e->object.kind == v->ops->rows && !view_opens_rows(v))) {
+            return *e;
+        }
+    }
+    return (struct entry){.action = NULL};
+}
+
+bool menu_run_key(struct ui *ui, enum input input)
+{
+    struct entry e = find_key(ui_view(ui), input);
+    if (e.action != NULL) {
+        run_entry(ui, &e);
+    }
+    return e.action != NULL;
+}
+
+bool menu_key_applies(const struct ui *ui, enum input input)
+{
+    const struct view *v = ui_view(ui);
+    struct entry e = find_key(v, input);
+    if (e.action != NULL) {
+        return find_obstacle(ui, &e) == NULL;
+    }
+    if (input == INPUT_OPEN || input == INPUT_DESCRIBE) {
+        return view_opens_rows(v);
+    }
+    return input == INPUT_PROBLEM_FILTER ? v->ops->has_problem != NULL
+                                         : input < INPUT_FIRST_OF_OBJECT;
+}
+
+const char *menu_key_hint(const struct ui *ui, const struct key_binding *key)
+{
+    const struct view *v = ui_view(ui);
+    struct entry e = find_key(v, key->input);
+    bool repeats_key = e.action != NULL ? e.input != key->input : key->input == INPUT_DESCRIBE;
+    /* The overview's problems name their own remedies, which these two keys would contradict. */
+    bool distracts = v->ops->object == OBJECT_CLUSTER &&
+                     (key->input == INPUT_ELECT || key->input == INPUT_DELETE);
+    if (repeats_key || distracts || !menu_key_applies(ui, key->input) ||
+        (key->input == INPUT_SORT && v->table.column_count < 2)) {
+        return NULL;
+    }
+    if (key->input == INPUT_FILTER && v->ops->object == OBJECT_RECORD_LIST) {
+        return "search";
+    }
+    return e.action != NULL ? text_or(e.action->hint, key->label) : key->label;
+}
+
+static bool is_shortcut(const struct entry *e, const char *filter)
+{
+    return e->input != INPUT_NONE && filter[0] == keys_first(e->input) && filter[1] == '\0';
+}
+
+/* Returns true if each word of the filter starts a word of the label or of the command. */
+static bool matches(const struct row_action *a, const char *filter)
+{
+    char *text = TEXT_FORMAT(" %s %s", a->label, text_or(a->line, ""));
+    char *rest = TEXT_FORMAT("%s", filter);
+    for (const char *word; (word = strsep(&rest, " ")) != NULL;) {
+        if (strcasestr(text, TEXT_FORMAT(" %s", word)) == NULL &&
+            strcasestr(text, TEXT_FORMAT("-%s", word)) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Lists the entries that pass the filter, and returns the index of the cursor, or -1. */
+static int list_matches(const struct ui *ui, struct entries *out)
+{
+    struct entries all;
+    list_entries(ui_view(ui), &all);
+    out->count = 0;
+    bool lists_general = ui->menu.filter[0] != '\0' || ui_view(ui)->ops->object == OBJECT_CLUSTER;
+    FOR_EACH_ITEM(e, all) {
+        if (e->action->is_general && !lists_general) {
+            continue;
+        }
+        if (is_shortcut(e, ui->menu.filter) || matches(e->action, ui->menu.filter)) {
+            out->items[out->count++] = *e;
+        }
+    }
+    return FIND_INDEX(i, out->count, out->items[i].action == ui->menu.selected);
+}
+
+/* Selects the entry whose key was typed, or else the first. */
+static void select_best_match(struct ui *ui)
+{
+    struct entries shown;
+    list_matches(ui, &shown);
+    int at = FIND_INDEX(i, shown.count, is_shortcut(&shown.items[i], ui->menu.filter));
+    ui->menu.selected = shown.count > 0 ? shown.items[MAX(at, 0)].action : NULL;
+}
+
+void menu_open(struct ui *ui)
+{
+    ui_view(ui)->table.moved = true; /* The cursor must stay on its object during a refresh. */
+    ui->menu = (struct menu){.open = true};
+    select_best_match(ui);
+}
+
+void menu_choose(struct ui *ui, size_t index)
+{
+    struct entries shown;
+    ui->menu.selected = &row_actions[index];
+    int at = list_matches(ui, &shown);
+    if (at >= 0) {
+        run_entry(ui, &shown.items[at]);
+    }
+}
+
+/* Lower-case letters narrow the menu. Any other shortcut works at once, unless it follows them. */
+static void type_key(struct ui *ui, int key)
+{
+    char *filter = ui->menu.filter;
+    size_t size = strlen(filter);
+    if (size == 0 && (key < 'a' || key > 'z') && menu_run_key(ui, keys_lookup(key))) {
+        return;
+    }
+    if (keys_lookup(key) == INPUT_UNMARK && row_selection_count(&ui_view(ui)->table.marks) > 0) {
+        table_mark(&ui_view(ui)->table, INPUT_UNMARK); /* Unavailable entries name this key. */
+        return;
+    }
+    if (key == KEY_CODE_BACKSPACE && size > 0) {
+        filter[size - 1] = '\0';
+    } else if (key >= ' ' && key < KEY_CODE_BACKSPACE && key != '/' &&
+               size + 1 < sizeof ui->menu.filter) {
+        filter[size] = (char)key;
+    }
+    select_best_match(ui);
+}
+
+void menu_handle_key(struct ui *ui, int key)
+{
+    struct entries shown;
+    int at = list_matches(ui, &shown);
+    const int steps[INPUT_COUNT] = {[INPUT_DOWN] = 1,
+                                    [INPUT_UP] = -1,
+                                    [INPUT_PAGE_DOWN] = ui->menu.page_rows,
+                                    [INPUT_PAGE_UP] = -ui->menu.page_rows,
+                                    [INPUT_LAST] = MAX_ENTRIES,
+                                    [INPUT_FIRST] = -MAX_ENTRIES};
+    enum input input = key >= ' ' && key <= KEY_CODE_BACKSPACE ? INPUT_NONE : keys_lookup(key);
+    if (input == INPUT_BACK || input == INPUT_QUIT) {
+        ui->menu.open = false;
+    } else if (input == INPUT_OPEN && at >= 0) {
+        run_entry(ui, &shown.items[at]);
+    } else if (steps[input] != 0 && shown.count > 0) {
+        ui->menu.selected = shown.items[MAX(MIN(at + steps[input], shown.count - 1), 0)].action;
+    } else if (input != INPUT_OPEN) {
+        type_key(ui, key);
+    }
+}
+
+/* Draws the key, the label, and either the obstacle or the command that does the same. */
+static void draw_entry(const struct ui *ui, const struct entry *e, struct screen *s, int row)
+{
+    enum { LABEL_COLUMN = 8, MIN_LABEL_CELLS = 12, NOTE_COLUMN = 46 };
+    const struct row_action *a = e->action;
+    const char *obstacle = find_obstacle(ui, e);
+    /* The command for a setting depends on whose it is. */
+    const struct command *c = a->kinds != OBJECT_SETTING ? find_command(ui, a->line) : NULL;
+    int columns = screen_columns(s);
+    const char *note = obstacle != NULL             ? TEXT_FORMAT("(%s)", obstacle)
+                       : c != NULL && columns >= 80 ? TEXT_FORMAT(":%s", c->name)
+                                                    : "";
+    if (e->input != INPUT_NONE) {
+        screen_put(s, row, 1, obstacle != NULL ? STYLE_DIM : STYLE_KEY,
+                   keys_name(keys_first(e->input), TEXT_BUFFER));
+    }
+    int at = MAX(MIN(NOTE_COLUMN, columns - text_cells(note)), LABEL_COLUMN + MIN_LABEL_CELLS);
+    const char *label = TEXT_FORMAT("%s%s", a->label, opens_prompt(a) ? "..." : "");
+    screen_put(s, row, LABEL_COLUMN, obstacle != NULL ? STYLE_DIM : STYLE_NORMAL,
+               text_fit(label, at - LABEL_COLUMN - 1, TEXT_LEFT, TEXT_BUFFER));
+    screen_put(s, row, at, STYLE_DIM, text_fit(note, columns - at, TEXT_LEFT, TEXT_BUFFER));
+    if (a == ui->menu.selected) {
+        screen_restyle(s, row, 0, columns, STYLE_SELECTED);
+    }
+    screen_add_target(s, (struct area){row, 0, 1, columns}, TARGET_ACTION,
+                      (size_t)(a - row_actions));
+}
+
+static const char *format_title(struct arena *arena, const struct view *v)
+{
+    struct object o = object_selected(v, OBJECT_OF_ROW);
+    o = o.kind != OBJECT_NONE ? o : object_selected(v, OBJECT_OF_VIEW);
+    const char *name = o.mark_count > 1 ? arena_printf(arena, "%zu marked rows", o.mark_count)
+                       : o.name != NULL ? object_spell(arena, &o)
+                                        : "";
+    return name[0] == '\0' ? "Actions"
+                           : arena_printf(arena, "Actions for %s%s",
+                                          o.name != NULL && o.name[0] == '\0' ? "node " : "", name);
+}
+
+int menu_draw(struct ui *ui, struct screen *s, int top, int row)
+{
+    enum { VIEW_ROWS = 3 }; /* These keep the selected row in sight. */
+    LOCAL_ARENA(arena);
+    struct menu *m = &ui->menu;
+    struct entries shown;
+    int at = list_matches(ui, &shown);
+    int rows = m->page_rows = MIN(MAX(shown.count, 1), row - top - VIEW_ROWS - 1);
+    m->top = MAX(MIN(m->top, MIN(at, shown.count - rows)), MAX(at - rows + 1, 0));
+    struct panel_frame frame = {
+        format_title(&arena, ui_view(ui)),
+        shown.count == 0 ? "none matches"
+                         : TEXT_FORMAT("%d-%d of %d", m->top + 1, m->top + rows, shown.count),
+        .note_style = STYLE_DIM};
+    panel_draw(s, (struct area){row - rows - 1, 0, rows + 1, screen_columns(s)}, frame);
+    for (int i = 0; i < MIN(rows, shown.count); i++) {
+        draw_entry(ui, &shown.items[m->top + i], s, row - rows + i);
+    }
+    int column = screen_put(s, row, 0, STYLE_DIM, "Type to narrow the list: ");
+    screen_cursor(s, row, screen_put(s, row, column, STYLE_NORMAL, m->filter));
+    return row - rows - 1;
+}

@@ -1,0 +1,78 @@
+/* Functions shared by the files of the ui module. */
+#pragma once
+
+#include "console/core/ui/ui.h"
+
+/* Opens view `to` on top of the current one. Does nothing if `to` is a cluster-wide view, such as
+ * the broker list, that is already showing. */
+void view_stack_push(struct ui *ui, const struct view_target *to);
+/* Like view_stack_push, and closes the current view. */
+void view_stack_replace(struct ui *ui, const struct view_target *to);
+/* Opens view `id` without restricting it to one topic, group or broker. */
+void view_stack_open(struct ui *ui, enum view_id id);
+/* Opens the detail view for the selected table row. */
+void view_stack_open_selected(struct ui *ui);
+/* Returns to the previous view, if there is one. */
+void view_stack_pop(struct ui *ui);
+/* Handles Esc by doing the first of these that applies: return from the recording to live data,
+ * clear the filter, or go back to the previous view. */
+void view_stack_back(struct ui *ui);
+void view_stack_free(struct ui *ui);
+void view_stack_toggle_help(struct ui *ui);
+void view_stack_toggle_internal(struct ui *ui);
+
+/* A command line split at its spaces, except within single or double quotes. The first two words
+ * are "" if they are missing. */
+struct command_words {
+    char copy[PROMPT_MAX_BYTES + 1];
+    const char *words[COMMANDS_MAX_WORDS + 1];
+    int count;
+    bool is_truncated; /* The line has more words than fit. */
+};
+void command_split(const char *text, struct command_words *out);
+/* Returns `word`, or a quoted copy in `arena` if command_split() would change it. */
+const char *command_quote(struct arena *arena, const char *word);
+/* Returns the verb of the command that opens the page of a "topic", a "broker" or another noun. */
+const char *command_page_verb(const char *noun);
+/* Opens the `:` prompt, prefilled with `text`. */
+void command_open_prompt(struct ui *ui, const char *text);
+void command_run(struct ui *ui, const char *text);
+/* Lists the completions for the `:` prompt. `ctx` is the struct ui. */
+void command_complete(const void *ctx, struct prompt_choices *choices);
+/* Draws the open prompt on `row` and its help above. Returns the first row used. */
+int prompt_draw(const struct ui *ui, struct screen *s, int row);
+
+/* Switches screens. Returns false if `input` is not a key of the tab bar. */
+bool tab_bar_handle_key(struct ui *ui, enum input input);
+/* Draws the tab bar at the top of `area`, and returns the number of rows that it took. */
+int tab_bar_draw(const struct ui *ui, struct screen *s, struct area area);
+
+/* Sorts the current table by `column` (-1 for the default order), or reverses it if it is already
+ * sorted by that column. */
+void sort_by_column(struct ui *ui, int column);
+void sort_by_title(struct ui *ui, const char *title);
+/* Handles the keys that sort or open the picker. Returns false for any other key. */
+bool sort_handle_key(struct ui *ui, enum input input);
+void sort_picker_handle_key(struct ui *ui, int key);
+void sort_picker_choose(struct ui *ui, int choice);
+/* Draws the picker so that it ends on `row`. Returns its first row. */
+int sort_picker_draw(const struct ui *ui, struct screen *s, int row);
+
+/* Draws the leader picker or the details of the selected row at the bottom of `body`. Returns the
+ * number of rows used. */
+int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body);
+
+void leader_picker_open(struct ui *ui, const char *topic, int32_t partition);
+void leader_picker_handle_key(struct ui *ui, int key);
+/* Returns the picker's partition, or NULL if the picker is closed or the partition was deleted. */
+const struct model_partition *leader_picker_partition(const struct ui *ui);
+
+/* Draws the action dialog at the bottom of the screen, below row `top` if it fits there. Returns
+ * its first row. */
+int action_panel_draw(struct ui *ui, struct screen *s, int top);
+
+/* Sets the refresh interval, clamped to [UI_MIN_INTERVAL_MS, UI_MAX_INTERVAL_MS]. */
+void ui_set_interval(struct ui *ui, int64_t interval_ms);
+/* Moves the cursor to the object that the operator has just created, if the view lists it. Set
+ * `is_unexpected` if the operator may be about to press a key for the row that is selected now. */
+void ui_select_created(struct ui *ui, bool is_unexpected);

@@ -1,0 +1,165 @@
+#include "console/core/views/command_target.h"
+
+#include "console/core/poller/registry_api.h"
+#include "console/core/snapshot/connect.h"
+#include "console/core/snapshot/transactions.h"
+#include "console/core/text/command.h"
+#include "console/core/text/name_match.h"
+
+static bool starts_with_placeholder(const struct command *c, const char *name)
+{
+    return starts_with(c->synopsis + (c->synopsis[0] == '['), name);
+}
+
+static bool parse_filter(struct command_target *out, const struct command *c,
+                         const char *const words[], int count, struct err_text *text)
+{
+    char *noun = TEXT_FORMAT("%.*s", (int)strcspn(c->name, " "), c->name);
+    const char *line[COMMANDS_MAX_WORDS + 2] = {noun, c->name + strlen(noun) + 1};
+    memcpy(line + 2, words, (size_t)count * sizeof *words);
+    out->view.command = out->line;
+    return c->view->join_command(line, count + 2, out->line, text);
+}
+
+static bool parse_partition(struct command_target *out, const char *word, struct err_text *text)
+{
+    out->view.topic = out->line;
+    return text_parse_partition(word, out->line, sizeof out->line, &out->view.partition) ||
+           ERR_FAIL(text, false, "%s: expected a partition, such as orders-3", TEXT_SAFE(word));
+}
+
+/* Some forms limit the view of their command. */
+static struct view_target target_of_form(const struct command *c)
+{
+    const char *option = text_or(command_form_option(c), "");
+    bool lists_lagging = str_equal(option, "--under-replicated");
+    return VIEW_TARGET(view_id_of(c->view), .partition = ANY_PARTITION, .section = c->section,
+                       .shows_diff = str_equal(option, "--diff"),
+                       .is_leader_only = str_equal(c->name, "broker describe --leaders"),
+                       .reason = lists_lagging ? MODEL_REASON_OUT_OF_SYNC : MODEL_REASON_NONE);
+}
+
+bool command_target_parse(struct command_target *out, const struct command *c,
+                          const char *const words[], int count, struct err_text *text)
+{
+    struct view_target *to = &out->view;
+    *to = target_of_form(c);
+    if (count == 0) {
+        return true;
+    }
+    if (c->view->join_command != NULL) {
+        return parse_filter(out, c, words, count, text);
+    }
+    if (starts_with_placeholder(c, "PATTERN")) {
+        to->words = words;
+        to->word_count = count;
+    }
+    if (starts_with_placeholder(c, "TOPIC-PARTITION")) {
+        return parse_partition(out, words[0], text);
+    }
+    to->subject = starts_with_placeholder(c, "SUBJECT") ? words[0] : NULL;
+    if (starts_with_placeholder(c, "SUBJECT FILE")) {
+        to->words = words + 1;
+        to->word_count = count - 1;
+        json_auto_t *schema = registry_parse_schema(to->words, to->word_count, text);
+        return schema != NULL;
+    }
+    to->has_base = starts_with_placeholder(c, "SUBJECT [OLD") && count > 1;
+    for (int i = 1; to->subject != NULL && i < count; i++) {
+        int64_t *version = to->has_base && i == 1 ? &to->base_version : &to->version;
+        if (!str_equal(words[i], "latest") &&
+            (!str_parse_unsigned(words[i], INT32_MAX, version) || *version == 0)) {
+            return ERR_FAIL(text, false, "%s: expected a version number or latest", words[i]);
+        }
+    }
+    to->topic = starts_with_placeholder(c, "TOPIC") ? words[0] : NULL;
+    to->group = starts_with_placeholder(c, "GROUP") ? words[0] : NULL;
+    to->connector = starts_with_placeholder(c, "CONNECTOR") ? words[0] : NULL;
+    to->transaction = starts_with_placeholder(c, "TXN") ? words[0] : NULL;
+    return !starts_with_placeholder(c, "BROKER") ||
+           command_parse_broker(words[0], &to->broker, text);
+}
+
+static const char *find_argument(struct arena *arena, const struct command *c,
+                                 const struct view_target *t)
+{
+    const char *broker = t->broker == MODEL_NO_BROKER ? NULL : arena_printf(arena, "%d", t->broker);
+    const char *const names[][2] = {{"TOPIC", t->topic},     {"GROUP", t->group},
+                                    {"BROKER", broker},      {"CONNECTOR", t->connector},
+                                    {"TXN", t->transaction}, {"SUBJECT", t->subject},
+                                    {"ID|last", t->change}};
+    const char *placeholder = TEXT_FORMAT("%.*s", (int)strcspn(c->synopsis, " ["), c->synopsis);
+    int at = FIND_INDEX(i, (int)ARRAY_LENGTH(names), str_equal(names[i][0], placeholder));
+    return at < 0 ? NULL : names[at][1];
+}
+
+const char *command_target_selected(struct arena *arena, const struct command *c,
+                                    const struct view *v)
+{
+    struct object o = object_selected(v, OBJECT_OF_ROW);
+    struct view_target to;
+    if (v->table.selection_lost || o.mark_count > 1) {
+        return NULL;
+    }
+    /* A row also leads to objects of other kinds, as a problem leads to its broker. */
+    bool has_target = o.row != NULL && view_open_row(v, o.row, &to);
+    return text_or(has_target ? find_argument(arena, c, &to) : NULL,
+                   find_argument(arena, c, &v->scope));
+}
+
+/* Set-aside items can outlive their topic. */
+static bool topic_exists(const struct view_target *target, const struct model *m,
+                         struct err_text *text)
+{
+    const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
+    if (target->topic != NULL && view_ops_of(target->id)->rows != OBJECT_SET_ASIDE &&
+        (t == NULL || t->error != NULL)) {
+        return ERR_FAIL(text, false, "topic %.249s: %s%s", target->topic,
+                        t == NULL ? "not found" : t->error,
+                        name_match_suggest_topic(m, target->topic, TEXT_BUFFER));
+    }
+    if (view_ops_of(target->id)->object == OBJECT_PARTITION &&
+        view_target_has_partition(view_ops_of(target->id), target) &&
+        model_find_partition(m, target->topic, target->partition) == NULL) {
+        return ERR_FAIL(text, false, "partition %.249s-%d: not found", target->topic,
+                        (int)target->partition);
+    }
+    return true;
+}
+
+bool command_target_exists(const struct view_target *target, const struct model *m,
+                           struct err_text *text)
+{
+    const struct view_ops *ops = view_ops_of(target->id);
+    if (!topic_exists(target, m, text)) {
+        return false;
+    }
+    /* A group may have configs before its first member joins. */
+    if (target->group != NULL && ops->rows != OBJECT_SETTING &&
+        model_find_group(m, target->group) == NULL) {
+        bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
+        return ERR_FAIL(text, false, "group %.255s: %s%s", target->group,
+                        listed ? "not found" : "not all groups could be listed",
+                        name_match_suggest_group(m, target->group, TEXT_BUFFER));
+    }
+    if (target->transaction != NULL && transaction_find(m, target->transaction) == NULL) {
+        return ERR_FAIL(text, false, "transaction %.255s: %s", target->transaction,
+                        m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
+                            ? "not found"
+                            : "not all transactions could be listed");
+    }
+    if (m->is_recorded &&
+        (ops->fields == &connect_offset_fields || ops->fields == &connect_plugin_fields)) {
+        return ERR_FAIL(text, false, "recordings omit the offsets and plug-ins of Kafka Connect");
+    }
+    if (target->connector != NULL && connector_find(m, target->connector) == NULL) {
+        return ERR_FAIL(text, false, "connector %.255s: %s", target->connector,
+                        m->parts[MODEL_CONNECT].read_ms != 0
+                            ? "not found"
+                            : "the connectors could not be listed");
+    }
+    if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
+        return ERR_FAIL(text, false, "broker %d: not found", (int)target->broker);
+    }
+    return true;
+}

@@ -1,0 +1,1 @@
+feature(USES feature_security feature_settings)

@@ -1,0 +1,199 @@
+#include "console/features/backups/backup_list.h"
+
+#include "common/wire/messages/list_blocked_principals.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "console/core/app/output/list_options.h"
+#include "console/core/poller/session.h"
+#include "console/core/snapshot/storage/backup.h"
+#include "console/core/term/column.h"
+
+struct backup_listing {
+    struct arena arena;
+    struct catalog catalog; /* Its error is that of the whole listing. */
+    const void *response;   /* Of a listing that takes one request. */
+    int16_t api_key;
+    bool continues;
+    struct table table;
+};
+
+static void on_listed(void *ctx, const struct client_result *result)
+{
+    struct backup_listing *l = ctx;
+    l->continues = false;
+    if (result->response == NULL) {
+        restore_api_explain_failure(l->api_key, result, &l->catalog.error);
+    } else if (l->api_key != WIRE_DESCRIBE_BACKUP) {
+        l->response =
+            restore_api_copy_response(l->api_key, result->response, &l->arena, &l->catalog.error);
+    } else {
+        l->continues = catalog_advance(&l->catalog, result->response);
+    }
+}
+
+/* Sends the first request and those that follow from it. Returns false after printing an error. */
+static bool read_listing(struct backup_listing *l, const struct options *o, const void *first,
+                         const struct field_table *fields)
+{
+    struct session session;
+    struct err_text error;
+    session_open(&session, NULL, NULL);
+    if (session_connect(&session, &o->target, &error) == ERR_NONE) {
+        session_call(&session, cluster_any(),
+                     client_request_of(l->api_key, first, o->timeout_ms, on_listed, l));
+        while (l->continues) {
+            session_call(&session, cluster_any(),
+                         client_request_of(l->api_key, &l->catalog.request,
+                                           o->has_timeout ? o->timeout_ms : RESTORE_TIMEOUT_MS,
+                                           on_listed, l));
+        }
+        error = l->catalog.error;
+    }
+    session_close(&session);
+    if (error.text[0] != '\0') {
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(error.text));
+        arena_free(&l->arena);
+        return false;
+    }
+    struct column *columns = arena_array(&l->arena, TABLE_MAX_COLUMNS, sizeof *columns);
+    int count = 0;
+    for (const struct field *f = fields->rows; f->kind != FIELD_END; f++) {
+        columns[count] = (struct column){
+            .of = fields, .key = f->key, .align = f->unit <= UNIT_FLAG ? TEXT_LEFT : TEXT_RIGHT};
+        count += f->heading != NULL;
+    }
+    table_init(&l->table, columns, count);
+    l->table.fields = fields;
+    table_begin(&l->table);
+    return true;
+}
+
+/* Also frees the listing. */
+static int print_listing(struct backup_listing *l, const struct options *o, int status)
+{
+    status = list_options_print(o, &l->table) ? status : 2;
+    arena_free(&l->arena);
+    return fflush(stdout) == 0 ? status : 3;
+}
+
+static void add_topic_row(struct backup_listing *l, const struct catalog_topic *t)
+{
+    struct describe_backup_response_partition *sum = arena_alloc(&l->arena, sizeof *sum);
+    FOR_EACH_ITEM(p, t->partitions) {
+        sum->point_count = MAX(sum->point_count, p->is.point_count);
+        sum->oldest_point_ms = MAX(sum->oldest_point_ms, p->is.oldest_point_ms);
+        sum->stored_bytes = model_sum(sum->stored_bytes, p->is.stored_bytes);
+    }
+    if (sum->point_count == 0) {
+        sum->point_count = t->is.is_backed_up ? MODEL_UNKNOWN : MODEL_NONE;
+    }
+    table_add(&l->table, (struct row){{t->name, 0}, &t->is, sum});
+}
+
+static void add_partition_rows(struct backup_listing *l, const char *topic,
+                               const struct describe_backup_response_partition *p)
+{
+    struct backup_point_owner *owner = arena_alloc(&l->arena, sizeof *owner);
+    *owner = (struct backup_point_owner){topic, p->partition};
+    if (!l->catalog.options.lists_points) {
+        table_add(&l->table, (struct row){{topic, p->partition}, p, topic});
+        return;
+    }
+    FOR_EACH_ITEM(point, p->points) {
+        table_add(&l->table, (struct row){{topic, p->partition}, point, owner});
+    }
+}
+
+/* Prints the topic's problems, and returns true if it has any. */
+static bool list_topic(struct backup_listing *l, const struct catalog_topic *t)
+{
+    bool has_problem = false;
+    if (l->catalog.pattern_count == 0) {
+        add_topic_row(l, t);
+    } else if (t->is_selected && !t->is.is_backed_up) {
+        fprintf(stderr, "barnabas: the records of %s are not backed up\n", TEXT_SAFE(t->name));
+    }
+    FOR_EACH_ITEM(p, t->partitions) {
+        if (l->catalog.pattern_count > 0) {
+            add_partition_rows(l, t->name, &p->is);
+        }
+        FOR_EACH_ITEM(problem, p->problems) {
+            fprintf(stderr, "barnabas: %s-%d: %s\n", TEXT_SAFE(t->name), (int)p->is.partition,
+                    TEXT_SAFE(wire_str_dup(&l->arena, problem->message)));
+            has_problem = true;
+        }
+    }
+    return has_problem;
+}
+
+int backup_list_run(const struct options *o)
+{
+    struct backup_listing l = {.api_key = WIRE_DESCRIBE_BACKUP};
+    struct catalog *c = &l.catalog;
+    *c = (struct catalog){&l.arena, o->restore, .patterns = o->words, o->word_count};
+    if ((c->options.verifies || c->options.lists_points) && c->pattern_count == 0) {
+        static const char *const everything = "*";
+        c->patterns = &everything;
+        c->pattern_count = 1;
+    }
+    (void)catalog_advance(c, NULL);
+    if (!read_listing(&l, o, &c->request,
+                      c->options.lists_points ? &catalog_point_fields
+                      : c->pattern_count > 0  ? &catalog_partition_fields
+                                              : &catalog_topic_fields)) {
+        return 3;
+    }
+    bool has_problem = c->problems.count > 0;
+    FOR_EACH_ITEM(one, c->clusters) {
+        fprintf(o->format == FORMAT_TABLE ? stdout : stderr,
+                "%s: %s (groups: %d, ACLs: %d, quotas: %d)\n",
+                one == c->source ? "source" : "also under this prefix",
+                catalog_format_cluster(one, TEXT_BUFFER), (int)one->group_count,
+                (int)one->acl_count, (int)one->quota_count);
+    }
+    FOR_EACH_ITEM(problem, c->problems) {
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(*problem));
+    }
+    FOR_EACH_ITEM(t, c->topics) {
+        has_problem |= list_topic(&l, t);
+    }
+    if (c->pattern_count == 0 && c->topics.count > 0 && !c->topics.items->is_selected) {
+        fprintf(stderr,
+                "barnabas: the backup has over %d partitions; name topics to see their restore "
+                "points\n",
+                CATALOG_SUMMED_PARTITIONS_MAX);
+    }
+    return print_listing(&l, o, has_problem);
+}
+
+int backup_list_deleted_topics(const struct options *o)
+{
+    struct backup_listing l = {.api_key = WIRE_LIST_DELETED_TOPICS};
+    if (!read_listing(&l, o,
+                      &(struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true,
+                                                            .includes_purges = true},
+                      &held_topic_fields)) {
+        return 3;
+    }
+    const struct list_deleted_topics_response *held = l.response;
+    FOR_EACH_ITEM(t, held->topics) {
+        table_add(&l.table, (struct row){{"", 0}, t, NULL});
+    }
+    return print_listing(&l, o, 0);
+}
+
+int backup_list_blocked_users(const struct options *o)
+{
+    struct backup_listing l = {.api_key = WIRE_LIST_BLOCKED_PRINCIPALS};
+    if (!read_listing(&l, o, &(struct list_blocked_principals_request){0}, &blocked_user_fields)) {
+        return 3;
+    }
+    const struct list_blocked_principals_response *list = l.response;
+    FOR_EACH_ITEM(p, list->principals) {
+        table_add(&l.table, (struct row){{"", 0}, p, NULL});
+    }
+    FOR_EACH_ITEM(id, list->unconfirmed_nodes) {
+        fprintf(stderr, "barnabas: node %d has not confirmed that it enforces this list\n",
+                (int)*id);
+    }
+    return print_listing(&l, o, list->unconfirmed_nodes.count > 0);
+}

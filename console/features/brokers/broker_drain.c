@@ -1,0 +1,62 @@
+/* Moves all replicas off a broker. */
+#include "common/wire/messages/list_deleted_topics.h"
+#include "console/core/snapshot/freshness.h"
+#include "console/features/kinds.h"
+#include "console/features/partitions/rebalance.h"
+#include "console/features/topics/held_topics.h"
+
+static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, struct err_text *text)
+{
+    const struct model_broker *b = action_find_broker(spec, m, text);
+    if (b == NULL || rebalance_reuse(plan, m)) {
+        return b != NULL;
+    }
+    text_add(plan->title, "Drain broker %d of all replicas", (int)b->id);
+    /* The controller sees every topic, but this console's plan would leave the broker with data. */
+    bool is_partial = !rebalance_is_delegated(spec, m) && model_has_hidden_replicas(m, b);
+    if (is_partial) {
+        text_add(plan->notice,
+                 "Cannot drain broker %d: ACLs hide some of its partitions from this user. Allow "
+                 "Describe on all topics, or move the visible ones with `barnabas partition "
+                 "reassign`.",
+                 (int)b->id);
+    }
+    rebalance_plan(plan, m,
+                   (struct rebalance_goal){.kind = PLACEMENT_VACATE,
+                                           .broker = b->id,
+                                           .delegated = rebalance_delegated_plan(spec, m)},
+                   is_partial);
+    rebalance_delegate(plan, spec, m, HEALING_DRAIN);
+    if (!held_topics_warn_stranded(spec, plan->notice) && plan->already_applied &&
+        rebalance_is_delegated(spec, m)) {
+        text_add(plan->notice, " Broker %d is drained, and can be switched off.", (int)b->id);
+    }
+    if (!is_partial) {
+        action_warn_hidden_topics(plan, m);
+    }
+    return true;
+}
+
+#define DRAIN .name = "drain", .plan = plan_drain, .empties_broker = true, REBALANCE_OPS
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    controller_plan_query(q, spec, m);
+    /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+    if (m->healing != NULL || m->awaits_healing) {
+        held_topics_query(q, spec, m);
+    } else {
+        q->data = arena_alloc(&q->arena, sizeof(struct list_deleted_topics_response));
+    }
+}
+
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    static const struct action_ops asking = {DRAIN, CONTROLLER_PLAN_OPS, .query = query};
+    controller_plan_resolve(spec, m, &asking, HEALING_DRAIN);
+    return ERR_NONE;
+}
+
+ACTION_KIND(action_drain) = {DRAIN, .arguments = {action_spec_set_broker}, .resolve = resolve};

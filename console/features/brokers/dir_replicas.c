@@ -1,0 +1,82 @@
+/* The replicas in one log directory, with the progress of those that are moving in or out. */
+#include "console/core/snapshot/storage/dir_contents.h"
+#include "console/core/term/column.h"
+#include "console/core/text/meter.h"
+#include "console/core/views/view.h"
+
+enum { METER_CELLS = 10 };
+
+static struct replica_location locate(const struct row *row)
+{
+    return dir_contents_locate(row->owner, row->id.name, (int32_t)row->id.number);
+}
+
+static void copied_value(const struct row *row, struct cell *c)
+{
+    struct replica_location at = locate(row);
+    cell_number(c, at.future != NULL ? at.future->size_bytes : MODEL_NONE);
+    if (at.future != NULL && at.current != NULL) {
+        meter_with_percent(at.future->size_bytes, at.current->size_bytes, METER_CELLS, c->text);
+    }
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    struct replica_location at = locate(row);
+    cell_number(c, at.future != NULL ? at.future->offset_lag : MODEL_NONE);
+}
+
+static void moving_value(const struct row *row, struct cell *c)
+{
+    struct replica_location at = locate(row);
+    if (at.future != NULL && at.future == row->item) {
+        text_add(c->text, "from %s", at.dir != NULL ? at.dir->path : "an offline directory");
+    } else if (at.future != NULL) {
+        text_add(c->text, "to %s", at.future_dir->path);
+    }
+    c->style = at.future != NULL ? STYLE_WARNING : STYLE_NORMAL;
+}
+
+static const struct column columns[] = {
+    {FIELD(dir_replica, "topic"), 12, 60, TEXT_NAME, 0},
+    {FIELD(dir_replica, "partition"), 9, 0, TEXT_RIGHT, 0},
+    {FIELD(dir_replica, "size_bytes"), 9, 0, TEXT_RIGHT, 0},
+    {"copied", 6, 0, TEXT_RIGHT, 1, .value = copied_value},
+    {"copy lag", 8, 0, TEXT_RIGHT, 2, .value = lag_value},
+    {"moving", 12, 60, TEXT_NAME, 0, .value = moving_value},
+};
+
+static void load(struct view *v)
+{
+    const struct model_broker *b = model_find_broker(v->model, v->scope.broker);
+    const struct model_dir *d = model_find_dir(b, v->scope.directory);
+    for (int i = 0; d != NULL && i < d->content_count; i++) {
+        const struct model_dir_replica *r = &d->contents[i];
+        if (!v->hide_internal || !model_topic_is_internal(v->model, r->topic)) {
+            table_add(&v->table, (struct row){{r->topic, r->partition}, r, b});
+        }
+    }
+}
+
+static void head(const struct view *v, struct view_head *h)
+{
+    if (!dir_contents_known(model_find_broker(v->model, v->scope.broker))) {
+        view_head_text(h, STYLE_NORMAL,
+                       "The replicas have not been read. Recordings do not include them.");
+    }
+}
+
+DEFINE_ROW_TEST(is_moving, void, locate(row).future != NULL)
+
+const struct view_ops view_dir_replicas = {
+    .name = "replicas",
+    .rows = OBJECT_REPLICA,
+    .object = OBJECT_DIRECTORY,
+    .fields = &dir_replica_fields,
+    VIEW_COLUMNS(columns),
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
+    .rows_from = MODEL_LOG_DIRS,
+    .load = load,
+    .head = head,
+    .has_problem = is_moving,
+};

@@ -1,0 +1,261 @@
+#include "console/features/bundle/bundle_parts.h"
+
+#include "common/base/printable.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/messages/metadata.h"
+#include "common/wire/statistics.h"
+#include "console/core/app/commands.h"
+#include "console/core/app/output/print_view_once.h"
+#include "console/core/poller/session.h"
+#include "console/core/text/connector_secrets.h"
+
+enum { INCOMPLETE = 3, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
+
+/* No command here may print records or tokens. */
+static const struct listing {
+    const char *file;
+    const char *command;
+    bool needs_barnabas;
+} listings[] = {
+    {"check.json", "cluster check", false},
+    {"events.json", "cluster describe --events --from 30d", true},
+    {"links.json", "cluster describe --links", true},
+    {"quorum.json", "quorum describe", false},
+    {"brokers.json", "broker list", false},
+    {"log-dirs.json", "broker list --dirs", false},
+    {"features.json", "cluster describe --features", false},
+    {"certificates.json", "cluster describe --certificates", false},
+    {"export.yaml", "cluster export", false},
+    {"partitions.json", "partition list", false},
+    {"reassignments.json", "partition list --reassignments", false},
+    {"groups.json", "group list", false},
+    {"transactions.json", "transaction list", false},
+    {"clients.json", "client list", true},
+    {"client-failures.json", "client list --failures", true},
+    {"damage.json", "partition list --damage", true},
+    {"healing.json", "healing describe", true},
+    {"set-aside.json", "set-aside list", true},
+    {"backups.json", "backup describe", true},
+};
+
+static int print_listing(const struct bundle_part *part, const struct options *o)
+{
+    char *line = TEXT_FORMAT("barnabas --format %s %s",
+                             ends_with(part->file, ".json") ? "json" : "table", part->command);
+    char *argv[COMMANDS_MAX_WORDS] = {NULL};
+    int argc = 0;
+    while (line != NULL) {
+        argv[argc++] = strsep(&line, " ");
+    }
+    struct options listing;
+    struct err_text text;
+    if (o->parse(argc, argv, &listing, &text) != ERR_NONE) {
+        PRINT_ERROR("%s", text.text);
+        return INCOMPLETE;
+    }
+    listing.timeout_ms = o->timeout_ms;
+    listing.has_timeout = o->has_timeout;
+    listing.sample_ms = MIN(listing.sample_ms, SAMPLE_MS);
+    listing.target = o->target;
+    listing.target.read_only = true;
+    listing.target.address_from_context = false; /* The first poll has stored the cluster's id. */
+    listing.target.settings = NULL; /* This omits Kafka Connect, whose errors can quote records. */
+    int status =
+        listing.command->run != NULL ? listing.command->run(&listing) : print_view_run(&listing);
+    return listing.check && status < CHECK_UNKNOWN ? 0 : status;
+}
+
+static int print_unsupported(UNUSED const struct bundle_part *part, UNUSED const struct options *o)
+{
+    return BUNDLE_UNSUPPORTED;
+}
+
+struct node_call {
+    int (*read)(void *ctx, const void *response); /* Returns the status. */
+    void *ctx;
+    int status;
+};
+
+static void on_response(void *ctx, const struct client_result *result)
+{
+    struct node_call *call = ctx;
+    if (result->response != NULL) {
+        call->status = call->read(call->ctx, result->response);
+    } else if (result->error == ERR_UNSUPPORTED) {
+        call->status = BUNDLE_UNSUPPORTED;
+    } else {
+        PRINT_ERROR("%s", TEXT_SAFE(result->error_message));
+    }
+}
+
+/* The client learns the brokers from this response. A failure recurs in the next request. */
+static void on_metadata(UNUSED void *ctx, UNUSED const struct client_result *result)
+{
+}
+
+static int call_node(const struct options *o, struct cluster_target node, int16_t api_key,
+                     const void *body, struct node_call call)
+{
+    WIRE_MESSAGE(metadata_request, metadata);
+    struct session session;
+    session_open(&session, NULL, NULL);
+    enum err error = session_connect(&session, &o->target, NULL);
+    ASSERT(error == ERR_NONE); /* The first poll has validated the addresses. */
+    call.status = INCOMPLETE;
+    session_call(&session, cluster_any(),
+                 client_request_of(WIRE_METADATA, &metadata, o->timeout_ms, on_metadata, NULL));
+    session_call(&session, node,
+                 client_request_of(api_key, body, o->timeout_ms, on_response, &call));
+    session_close(&session);
+    return call.status;
+}
+
+static int report_refusal(enum kafka_error code, struct wire_str message)
+{
+    LOCAL_ARENA(arena);
+    PRINT_ERROR("%s", message.size > 0 ? TEXT_SAFE(wire_str_dup(&arena, message))
+                                       : kafka_error_name(code));
+    return INCOMPLETE;
+}
+
+static int read_settings(UNUSED void *ctx, const void *response)
+{
+    enum { DEFAULT_CONFIG = 5 };
+    const struct describe_configs_response *r = response;
+    LOCAL_ARENA(arena);
+    FOR_EACH_ITEM(result, r->results) {
+        if (result->error_code != KAFKA_NONE) {
+            return report_refusal(result->error_code, result->error_message);
+        }
+        FOR_EACH_ITEM(config, result->configs) {
+            const char *name = wire_str_dup(&arena, config->name);
+            const char *value =
+                config->is_sensitive ? CONNECTOR_SECRET_MASK : wire_str_dup(&arena, config->value);
+            const char *line =
+                arena_printf(&arena, "%s%s=%s", config->config_source == DEFAULT_CONFIG ? "#" : "",
+                             name, connector_secret_mask(&arena, name, text_or(value, ""), NULL));
+            LOCAL_BYTES(escaped);
+            printable_append_escaped(&escaped, line, strlen(line));
+            printf("%.*s\n", (int)escaped.size, (const char *)escaped.data);
+        }
+    }
+    return r->results.count == 1 ? 0 : INCOMPLETE;
+}
+
+static int print_settings(const struct bundle_part *part, const struct options *o)
+{
+    struct describe_configs_request_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER,
+        .resource_name = wire_str(TEXT_FORMAT("%d", (int)part->node.broker_id)),
+        .configuration_keys.count = -1};
+    struct describe_configs_request body = {.resources = {.items = &resource, .count = 1}};
+    return call_node(o, part->node, WIRE_DESCRIBE_CONFIGS, &body,
+                     (struct node_call){.read = read_settings});
+}
+
+static int read_metrics(UNUSED void *ctx, const void *response)
+{
+    const struct describe_statistics_response *r = response;
+    if (r->error_code != KAFKA_NONE) {
+        return report_refusal(r->error_code, r->error_message);
+    }
+    if (r->metrics.size <= 0) {
+        return BUNDLE_UNSUPPORTED;
+    }
+    fwrite(r->metrics.data, 1, (size_t)r->metrics.size, stdout);
+    return 0;
+}
+
+static int print_metrics(const struct bundle_part *part, const struct options *o)
+{
+    struct describe_statistics_request body = {.sections = STATISTICS_METRICS};
+    return call_node(o, part->node, WIRE_DESCRIBE_STATISTICS, &body,
+                     (struct node_call){.read = read_metrics});
+}
+
+struct voter_ids {
+    int32_t items[MAX_VOTERS];
+    int count;
+};
+
+static void add_voter(struct voter_ids *voters, int32_t id)
+{
+    if (voters->count < MAX_VOTERS && !ARRAY_CONTAINS(voters->items, voters->count, id)) {
+        voters->items[voters->count++] = id;
+    }
+}
+
+static int read_voters(void *voters, const void *response)
+{
+    const struct describe_statistics_response *r = response;
+    for (int32_t i = 0; r->broker != NULL && i < r->broker->voter_ids.count; i++) {
+        add_voter(voters, r->broker->voter_ids.items[i]);
+    }
+    return 0;
+}
+
+static void add_node(struct bundle_part *parts, int *count, struct cluster_target node,
+                     struct arena *arena)
+{
+    parts[(*count)++] = (struct bundle_part){
+        .file = arena_printf(arena, "nodes/%d/settings.txt", (int)node.broker_id),
+        .print = print_settings,
+        .node = node};
+    parts[(*count)++] = (struct bundle_part){
+        .file = arena_printf(arena, "nodes/%d/metrics.txt", (int)node.broker_id),
+        .print = print_metrics,
+        .node = node};
+}
+
+const struct bundle_part *bundle_parts_list(const struct options *o, struct arena *arena,
+                                            int *count)
+{
+    struct poll_scope scope = {.parts =
+                                   1u << MODEL_CLUSTER | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS};
+    const struct model *m = NULL;
+    char why[ONCE_ERROR_BYTES];
+    if (poll_snapshot_once(o, &scope, NULL, &m, why) != 0) {
+        return NULL;
+    }
+    if (m == NULL) {
+        PRINT_ERROR("%s", why);
+        return NULL;
+    }
+    /* Unlike DescribeQuorum, DescribeStatistics lists the voters while they have no leader. */
+    struct voter_ids voters = {0};
+    struct describe_statistics_request body = {.sections = STATISTICS_BROKER};
+    const struct model_broker *source =
+        ARRAY_FIND(b, m->brokers, m->broker_count, b->reports_statistics);
+    bool has_barnabas =
+        call_node(o, source != NULL ? cluster_broker(source->id) : cluster_any(),
+                  WIRE_DESCRIBE_STATISTICS, &body,
+                  (struct node_call){.read = read_voters, .ctx = &voters}) != BUNDLE_UNSUPPORTED;
+    FOR_EACH(voter, m->quorum.nodes, m->quorum.node_count) {
+        if (voter->voter) {
+            add_voter(&voters, voter->node);
+        }
+    }
+    size_t capacity = ARRAY_LENGTH(listings) + 2 * (size_t)(m->broker_count + voters.count);
+    struct bundle_part *parts = arena_array(arena, capacity, sizeof *parts);
+    *count = 0;
+    FOR_EACH(listing, listings, ARRAY_LENGTH(listings)) {
+        parts[(*count)++] = (struct bundle_part){
+            .file = listing->file,
+            .command = listing->command,
+            .print = has_barnabas || !listing->needs_barnabas ? print_listing : print_unsupported};
+    }
+    /* Only Barnabas relays to a voter whose broker is fenced. */
+    FOR_EACH_ITEM(id, voters) {
+        if (has_barnabas || model_find_broker(m, *id) == NULL) {
+            add_node(parts, count, cluster_node(*id), arena);
+        }
+    }
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (!has_barnabas || !ARRAY_CONTAINS(voters.items, voters.count, b->id)) {
+            add_node(parts, count, cluster_broker(b->id), arena);
+        }
+    }
+    model_unref(m);
+    return parts;
+}

@@ -1,0 +1,36 @@
+/* `change undo` and `change continue`, which become an action of the change entry's kind. */
+
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/engine/action_ops.h"
+#include "console/features/kinds.h"
+
+static enum err load_entry(struct action_spec *spec, struct err_text *text)
+{
+    bool undo = spec->ops == &action_undo;
+    struct change_entry *entry = NULL;
+    const char *id =
+        undo ? spec->args[0]
+             : change_journal_resolve_unfinished(spec->journal, spec->args[0], TEXT_BUFFER);
+    enum err e = change_journal_load(spec->journal, id, &entry, text);
+    bool undoes_last = undo && strcmp(id, "last") == 0;
+    /* Repeating the command must neither apply the change again nor undo an older one unasked. */
+    if (e == ERR_NONE && undoes_last && entry->undoes[0] != '\0') {
+        e = ERR_FAIL(
+            text, ERR_UNSUPPORTED,
+            "the last change is itself an undo; to reverse it, run: barnabas change undo %s",
+            entry->id);
+    } else if (e == ERR_NONE) {
+        e = action_spec_replay(spec, entry, undo, text);
+    }
+    if (e != ERR_NONE) {
+        change_entry_free(entry);
+    }
+    if (e != ERR_NONE && e != ERR_NOT_FOUND && undoes_last) {
+        text_add(text->text,
+                 "; to undo an earlier change, give its id from `barnabas change list`");
+    }
+    return e;
+}
+
+const struct action_ops action_undo = {.parse = load_entry};
+const struct action_ops action_resume = {.parse = load_entry};

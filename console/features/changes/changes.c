@@ -1,0 +1,200 @@
+/* The past changes of this cluster that the change journal holds, and the objects of one change. */
+
+#include "console/base/time_format.h"
+#include "console/core/change_journal/change_list.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/term/column.h"
+#include "console/core/views/view.h"
+
+static bool is_incomplete(const struct change *c)
+{
+    const char *status = change_status(c);
+    return strcmp(status, "interrupted") == 0 || strcmp(status, "unknown") == 0 ||
+           strncmp(status, "partly", 6) == 0;
+}
+
+static void time_value(const struct row *row, struct cell *c)
+{
+    const struct change_entry *entry = row->owner;
+    text_add(c->text, "%.16s",
+             time_format_local(entry->started_ms, TEXT_BUFFER)); /* Up to the minute. */
+}
+
+static void status_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, change_status(row->item));
+    c->style = is_incomplete(row->item) ? STYLE_WARNING : STYLE_NORMAL;
+}
+
+static void undo_value(const struct row *row, struct cell *c)
+{
+    bool possible = change_undo_obstacle(row->item) == NULL;
+    cell_styled(c, possible ? STYLE_NORMAL : STYLE_DIM, possible ? "yes" : "no");
+}
+
+static const struct column list_columns[] = {
+    {"started", 16, 16, TEXT_LEFT, 0, .value = time_value},
+    {"change", 20, 0, TEXT_LEFT, 0, .item = view_row_owner, SHOW(change_entry, title, TEXT)},
+    {"status", 11, 0, TEXT_LEFT, 0, .value = status_value},
+    {"undo", 4, 0, TEXT_LEFT, 1, .value = undo_value},
+    {"objects", 7, 0, TEXT_RIGHT, 4, SHOW(change, object_count, COUNT)},
+    {"user", 6, 20, TEXT_LEFT, 5, .item = view_row_owner, SHOW(change_entry, user, TEXT)},
+    {"id", 18, 19, TEXT_LEFT, 6, .value = view_show_name},
+};
+
+static void load_list(struct view *v)
+{
+    for (int i = 0; v->changes != NULL && i < v->changes->count; i++) {
+        const struct change *c = &v->changes->changes[i];
+        if (c->listed) {
+            table_add(&v->table, (struct row){{c->entry->id, 0}, c, c->entry});
+        }
+    }
+}
+
+DEFINE_ROW_TEST(has_problem, void, is_incomplete(it))
+
+static void list_head(const struct view *v, struct view_head *h)
+{
+    if (v->changes != NULL && v->changes->error.text[0] != '\0') {
+        view_head_text(h, STYLE_WARNING, v->changes->error.text);
+    } else if (v->changes != NULL) {
+        int older = v->changes->older_count;
+        HEAD_LINE(h, STYLE_DIM, "Changes made by this user on this machine, newest first.%s",
+                  older > 0 ? TEXT_FORMAT(" %d older entries are not listed.", older) : "");
+    }
+}
+
+const struct view_ops view_changes = {
+    .name = "changes",
+    .rows = OBJECT_CHANGE,
+    VIEW_COLUMNS(list_columns),
+    .source = SOURCE_CHANGES,
+    .load = load_list,
+    .has_problem = has_problem,
+    .opens = VIEW_CHANGE,
+    .head = list_head,
+};
+
+/* A row of the details has a planned change as its `item`, or else an omission as its `owner`. */
+static void object_value(const struct row *row, struct cell *c)
+{
+    const struct action_row *planned = row->item;
+    const struct action_omission *omission = row->owner;
+    int32_t partition = planned != NULL ? planned->partition : omission->partition;
+    cell_text(c, row->id.name);
+    if (partition >= 0) {
+        text_add(c->text, "-%d", (int)partition);
+    }
+    if (planned != NULL && planned->group != NULL) {
+        text_add(c->text, " of %s", planned->group);
+    }
+}
+
+static void describe_state(const struct row *row, bool after, struct cell *c)
+{
+    const struct action_row *r = row->item;
+    const struct change_entry *entry = row->owner;
+    if (r == NULL) {
+        return;
+    }
+    const char *text = after ? r->to_text : r->from_text;
+    int64_t number = after ? r->after : r->before;
+    struct action_brokers replicas = after ? r->to_replicas : r->replicas;
+    bool of_partitions =
+        (entry->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) != 0;
+    if (replicas.count > 0) {
+        text_add(c->text, "replicas ");
+        action_brokers_list(c->text, replicas);
+    }
+    /* If the leader's replica is removed, the controller chooses the next leader. */
+    if (of_partitions && model_known(number) &&
+        (replicas.count == 0 || action_brokers_contain(replicas, (int32_t)number))) {
+        text_add(c->text, "%sleader %d", replicas.count > 0 ? ", " : "", (int)number);
+    } else if (!of_partitions && text == NULL && model_known(number)) {
+        text_add(c->text, "%lld", (long long)number);
+    } else if (replicas.count == 0) {
+        cell_text(c, text != NULL || of_partitions ? text : "none");
+    }
+}
+
+DEFINE_CELL(before_value, void, describe_state(row, false, c))
+
+static void after_value(const struct row *row, struct cell *c)
+{
+    describe_state(row, true, c);
+    if (row->item != NULL) {
+        action_format_dirs(row->item, c->text);
+    }
+}
+
+static void note_value(const struct row *row, struct cell *c)
+{
+    const struct action_row *planned = row->item;
+    if (planned == NULL) {
+        CELL_ADD(c, STYLE_WARNING, "left out: %s",
+                 ((const struct action_omission *)row->owner)->reason);
+    } else if (planned->skip_reason != NULL) {
+        text_add(c->text, "skipped: %s", planned->skip_reason);
+    } else if (planned->state == ACTION_ROW_FAILED) {
+        CELL_ADD(c, STYLE_WARNING, "failed");
+    }
+}
+
+static const struct column detail_columns[] = {
+    {"object", 12, 60, TEXT_NAME, 0, .value = object_value},
+    {"before", 8, 60, TEXT_LEFT, 0, .value = before_value},
+    {"planned", 8, 60, TEXT_LEFT, 0, .value = after_value},
+    {"note", 4, 0, TEXT_LEFT, 0, .value = note_value},
+};
+
+static void load_details(struct view *v)
+{
+    if (v->changes == NULL || v->changes->count == 0) {
+        return;
+    }
+    const struct change_entry *r = v->changes->changes[0].entry;
+    for (int i = 0; i < r->omission_count; i++) {
+        table_add(&v->table,
+                  (struct row){{r->omissions[i].name, r->row_count + i}, NULL, &r->omissions[i]});
+    }
+    for (int i = 0; i < r->row_count; i++) {
+        table_add(&v->table, (struct row){{r->rows[i].topic, i}, &r->rows[i], r});
+    }
+}
+
+DEFINE_ROW_TEST(is_not_applied, struct action_row, it == NULL || it->state == ACTION_ROW_FAILED)
+
+static void details_head(const struct view *v, struct view_head *h)
+{
+    if (v->changes == NULL || v->changes->count == 0) {
+        list_head(v, h);
+        return;
+    }
+    const struct change *c = &v->changes->changes[0];
+    const struct change_entry *r = c->entry;
+    const char *obstacle = change_undo_obstacle(c);
+    HEAD_LINE(h, STYLE_TITLE, "%s", r->title);
+    HEAD_LINE(h, STYLE_NORMAL, "started %s by %s on cluster %s",
+              time_format_local(r->started_ms, TEXT_BUFFER), r->user, r->cluster_id);
+    text_add(view_head_line(h, is_incomplete(c) ? STYLE_WARNING : STYLE_NORMAL), "status: %s%s%s",
+             change_status(c), r->undone_by[0] == '\0' ? "" : " by ", r->undone_by);
+    HEAD_LINE(h, STYLE_NORMAL,
+              obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
+              obstacle == NULL ? r->id : obstacle);
+    if (v->is_on_screen && table_selected(&v->table) != NULL) {
+        /* A narrow screen cuts the note in the table. */
+        note_value(table_selected(&v->table), &h->lines[h->count++]);
+    }
+}
+
+const struct view_ops view_change = {
+    .name = "change",
+    .object = OBJECT_CHANGE,
+    .tab = VIEW_CHANGES,
+    VIEW_COLUMNS(detail_columns),
+    .source = SOURCE_CHANGES,
+    .load = load_details,
+    .has_problem = is_not_applied,
+    .head = details_head,
+};

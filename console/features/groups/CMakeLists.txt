@@ -1,0 +1,1 @@
+feature(USES feature_records feature_settings feature_topics regex)

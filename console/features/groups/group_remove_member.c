@@ -1,0 +1,152 @@
+/* Removes members from a consumer group without waiting for their sessions to expire (KIP-345,
+ * KIP-571). A row's `topic` is the member id, and its detail the instance id of a static member. */
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/leave_group.h"
+#include "console/base/advice.h"
+#include "console/client/admin_client.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/snapshot/groups/client_groups.h"
+#include "console/core/snapshot/groups/group_type.h"
+#include "console/features/kinds.h"
+
+/* The spec's data is a member id, an instance id, or "all". */
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    spec->data = arena_strdup(&spec->arena, spec->args[1]);
+    return action_spec_set_group(spec, spec->args[0], text);
+}
+
+static void add_members(struct action_plan *plan, const struct model_group *g, const char *name)
+{
+    FOR_EACH(member, g->members, g->member_count) {
+        if (name == NULL || strcmp(member->member_id, name) == 0 ||
+            str_equal(member->instance_id, name)) {
+            const char *client = arena_printf(&plan->arena, "client %s on %s", member->client_id,
+                                              client_host_text(member->host));
+            action_resource_row(plan, member->member_id, client, NULL)->detail =
+                arena_strdup_or_null(&plan->arena, member->instance_id);
+        }
+    }
+}
+
+static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, struct err_text *text)
+{
+    const char *name = spec->data;
+    const struct model_group *g = model_find_group(m, spec->group);
+    if (g == NULL) {
+        action_set_missing_group_error(m, spec->group, text);
+        return false;
+    }
+    text_add(plan->title, "Remove members from group %s", TEXT_SAFE(spec->group));
+    if (g->members_state != MODEL_READ) {
+        plan->pending = g->members_state == MODEL_UNREAD;
+        text_add(plan->notice, "%s the members of the group%s%s.",
+                 plan->pending ? "Waiting for" : "Cannot read", g->error == NULL ? "" : ": ",
+                 TEXT_SAFE(text_or(g->error, "")));
+        return true;
+    }
+    action_resource_begin(plan, g->member_count + 1);
+    add_members(plan, g, name);
+    bool removes_all = plan->row_count == 0 && strcmp(name, "all") == 0;
+    if (removes_all) {
+        add_members(plan, g, NULL);
+    }
+    if (plan->row_count == 0) {
+        plan->already_applied = removes_all;
+        text_add(plan->notice, "%s",
+                 removes_all ? "Nothing to do: the group has no members."
+                             : "Cannot remove the member: none has this member id or instance id.");
+        if (!removes_all) {
+            advice_add(plan->notice, " See `barnabas group describe --members %s`.",
+                       ADVICE_NAME(g->group));
+        }
+    } else if (!group_type_of(g)->accepts_leave_group) {
+        text_add(plan->notice, "Cannot remove members: Kafka has no such request for %s groups.",
+                 group_type_of(g)->name);
+    } else {
+        PLAN_ALLOW(plan, "The group will rebalance. A consumer that is still running joins "
+                         "again, and may process its uncommitted records twice.");
+        text_format(plan->confirm_name, "%s", removes_all ? spec->group : "");
+    }
+    return true;
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    text_add(out, "%s", TEXT_SAFE(row->from_text));
+    if (row->detail != NULL) {
+        text_add(out, ", instance %s", TEXT_SAFE(row->detail));
+    }
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    enum { WITH_MEMBERS = 3 };
+    ADMIN_BODY(r, leave_group_request, body);
+    body->group_id = wire_str(a->spec.group);
+    ADMIN_ARRAY(r, body->members, a->plan.row_count);
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        body->members.items[i] =
+            (struct leave_group_request_member){wire_str(row->topic), wire_str(row->detail),
+                                                wire_str("member was removed by an admin")};
+    }
+    struct client_request request = admin_request_prepare(r, WIRE_LEAVE_GROUP, body);
+    request.min_version = WITH_MEMBERS;
+    admin_client_send(r->client, cluster_coordinator(a->spec.group), &request);
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct leave_group_response *response = body;
+    if (response->error_code != KAFKA_NONE) {
+        admin_request_set_result(r, action_map_coordinator_error(response->error_code),
+                                 wire_str(""));
+        return;
+    }
+    FOR_EACH_ITEM(member, response->members) {
+        admin_request_add_result(r, member->member_id, -1, member->error_code, wire_str(""));
+    }
+}
+
+/* A KIP-848 consumer keeps its member id when it joins again, so the removal may never be seen. */
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_group *g = model_find_group(m, a->spec.group);
+    int count = g == NULL ? 0 : g->member_count;
+    text_add(now, "%d member%s", count, text_plural(count));
+    return a->result == ACTION_DONE;
+}
+
+static const char *advise(enum kafka_error code)
+{
+    switch (code) {
+    case KAFKA_GROUP_AUTHORIZATION_FAILED:
+        return "Removing a member requires Read on the group.";
+    case KAFKA_UNKNOWN_MEMBER_ID:
+    case KAFKA_FENCED_INSTANCE_ID:
+        return "The member has left or has been replaced.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+ACTION_KIND(action_group_remove_member) = {
+    .name = "group-remove-member",
+    .parse = parse,
+    .poll_scope = action_poll_group,
+    ACTION_READS_GROUP,
+    .plan = plan_removal,
+    .row = format_row,
+    .confirm_hint = "y: remove",
+    .send = send_request,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "group",
+    .failed = "Removal failed",
+    .api = "LeaveGroup version 3",
+    .advice = advise,
+    .irreversible = "only a consumer can join its group",
+};

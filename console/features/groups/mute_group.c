@@ -1,0 +1,100 @@
+#include "console/core/app/commands.h"
+
+#include "console/base/json_strings.h"
+#include "console/core/app/output/print_view_once.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/poller/muted_groups.h"
+
+enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
+
+static enum err save(const struct model *m, const char *group, bool muted, bool *changed,
+                     struct err_text *why)
+{
+    struct unplanned_change change = {
+        .kind = muted ? "group-mute" : "group-unmute",
+        .title = TEXT_FORMAT("%s group %s", muted ? "Mute" : "Unmute", group),
+        .irreversible = muted ? "use `group unmute` instead" : "use `group mute` instead",
+        .cluster_id = m->cluster_id};
+    struct change_journal *journal = change_journal_begin_direct(&change, why);
+    enum err e =
+        journal == NULL ? ERR_IO : muted_groups_set(m->cluster_id, group, muted, changed, why);
+    change_journal_end_direct(journal,
+                              !*changed       ? ACTION_NOT_SENT
+                              : e == ERR_NONE ? ACTION_DONE
+                                              : ACTION_UNKNOWN,
+                              change.title);
+    return e;
+}
+
+/* Returns an exit status, and describes the outcome in `message`. A group that has been deleted can
+ * still be unmuted. */
+static int set_muted(const struct model *m, const char *group, bool muted, char message[TEXT_MAX])
+{
+    struct err_text why;
+    bool exists = model_find_group(m, group) != NULL;
+    bool changed = false;
+    if ((exists || !muted) && save(m, group, muted, &changed, &why) != ERR_NONE) {
+        text_add(message, "%s", why.text);
+        return NOT_SAVED;
+    }
+    if (!exists && !changed) {
+        text_add(message, "group %s: %s", group,
+                 m->parts[MODEL_GROUPS].state == MODEL_READ ? "not found"
+                                                            : "not all groups could be listed");
+        return NOT_FOUND;
+    }
+    text_add(message, "group %s %s", group,
+             muted     ? "is muted: it stays listed, but its problems are not reported"
+             : changed ? "is no longer muted"
+                       : "is not muted");
+    return SAVED;
+}
+
+static int run(const struct options *o, bool muted)
+{
+    const struct model *m = NULL;
+    struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
+    char why[ONCE_ERROR_BYTES];
+    char message[TEXT_MAX] = "";
+    int status = poll_snapshot_once(o, &scope, NULL, &m, why);
+    if (status != 0) {
+        return status;
+    }
+    if (m == NULL) {
+        PRINT_ERROR("%s", why);
+        return NOT_FOUND;
+    }
+    status = set_muted(m, o->words[0], muted, message);
+    model_unref(m);
+    if (status != SAVED) {
+        PRINT_ERROR("%s", TEXT_SAFE(message));
+    } else if (o->format == FORMAT_JSON) {
+        json_text_print_new(
+            json_pack("{s:o,s:b}", "group", json_text_encode(o->words[0]), "muted", muted), stdout);
+    } else {
+        printf("%s\n", TEXT_SAFE(message));
+    }
+    return status;
+}
+
+int mute_group_run(const struct options *o)
+{
+    return run(o, true);
+}
+
+int mute_group_run_unmute(const struct options *o)
+{
+    return run(o, false);
+}
+
+void mute_group_run_pending(struct ui *ui)
+{
+    char message[TEXT_MAX] = "";
+    if (ui->mute_group == NULL) {
+        return;
+    }
+    bool saved = set_muted(ui->model, ui->mute_group, ui->mutes, message) == SAVED;
+    ui_set_message(ui, saved ? STYLE_NORMAL : STYLE_WARNING, "%s", TEXT_SAFE(message));
+    ui->refresh = ui->refresh || saved;
+    MEM_FREE_AND_NULL(ui->mute_group);
+}

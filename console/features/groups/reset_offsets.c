@@ -1,0 +1,869 @@
+/* Resets a consumer group's committed offsets (KIP-122). As in kafka-consumer-groups.sh, the group
+ * must be inactive or new, and targets are clamped to the range of the log. A named topic is reset
+ * in all its partitions; without a topic, only the existing commits are, and in a streams group
+ * only those of its source topics.
+ *
+ * Unlike there, an offset or a future time that no selected partition has reached is refused, and
+ * so is a file's offset beyond the end of its partition. Clamping the Unix time 1799176953002 to
+ * the end would turn a replay into a skip.
+ *
+ * A share group's start offsets are reset in the same way. Its rows have the detail "share", so
+ * that an undo recreates a deleted group with the right type. */
+#include "console/features/groups/reset_offsets.h"
+
+#include <fnmatch.h>
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_groups.h"
+#include "console/base/advice.h"
+#include "console/base/time_format.h"
+#include "console/client/admin_client.h"
+#include "console/core/engine/change_entry.h"
+#include "console/core/engine/consequences.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/core/engine/undo.h"
+#include "console/core/snapshot/groups/group_type.h"
+#include "console/core/snapshot/topology.h"
+#include "console/features/groups/committed_offsets.h"
+#include "console/features/groups/share_offsets.h"
+#include "console/features/kinds.h"
+
+enum { COORDINATOR_RETRY_MS = 100 };
+
+/* The data of a plan. */
+struct reset_plan {
+    const struct group_type *type;
+    bool creates_group;
+    bool deletes_topics; /* All offsets of the rows' topics are deleted. */
+};
+
+static bool parse_number(const char *word, int64_t *out)
+{
+    char *end = NULL;
+    if (word[strspn(word, "+-")] < '0' || word[strspn(word, "+-")] > '9') {
+        return false;
+    }
+    errno = 0;
+    *out = strtoll(word, &end, 10);
+    return *end == '\0' && errno == 0 && *out != INT64_MIN;
+}
+
+static bool parse_target(struct reset *reset, const char *word, int64_t now_ms)
+{
+    if (strcmp(word, "none") == 0 || strcmp(word, "current") == 0) {
+        reset->target = word[0] == 'n' ? TO_NOTHING : TO_CURRENT;
+        return true;
+    }
+    if (strcmp(word, "earliest") == 0 || strcmp(word, "latest") == 0) {
+        reset->target = word[0] == 'e' ? TO_EARLIEST : TO_LATEST;
+        return true;
+    }
+    reset->target = word[0] == '+' || word[0] == '-' ? TO_SHIFT : TO_OFFSET;
+    if (parse_number(word, &reset->value)) {
+        return true;
+    }
+    reset->target = TO_TIME;
+    bool is_time = time_parse(word, now_ms, &reset->value);
+    reset->value = MAX(reset->value, 1); /* A poll takes 0 for "no timestamp". */
+    return is_time;
+}
+
+/* Parses TOPIC or TOPIC:0,1,2. The partitions become the spec's marks. */
+static bool parse_scope(struct action_spec *spec, char *word, struct err_text *text)
+{
+    const char *topic = strsep(&word, ":"); /* Topic names cannot contain a colon. */
+    if (word == NULL) {
+        return action_spec_set_topic_or_partition(spec, topic, text) == ERR_NONE;
+    }
+    spec->marks = arena_array(&spec->arena, strlen(word) + 1, sizeof *spec->marks);
+    while (word != NULL) {
+        struct action_mark *mark = &spec->marks[spec->mark_count++];
+        mark->topic = topic;
+        if (action_parse_number(strsep(&word, ","), "", 0, INT32_MAX, &mark->number, text) !=
+            ERR_NONE) {
+            return false;
+        }
+    }
+    spec->partition = spec->mark_count == 1 ? spec->marks[0].number : -1;
+    return action_spec_set_topic(spec, topic, text) == ERR_NONE;
+}
+
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    struct reset *reset = spec->data;
+    bool is_file = spec->args[1][0] == '@';
+    if (action_spec_set_group(spec, spec->args[0], text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
+    reset->target = TO_LIST;
+    if (!is_file && !parse_target(reset, spec->args[1], spec->now_ms)) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%.200s: expected a reset target: earliest, latest, an offset, +N, "
+                        "-N, " TIME_FORMAT_USAGE ", current, @FILE or none",
+                        spec->args[1]);
+    }
+    if (spec->arg_count > 2 &&
+        !parse_scope(spec, arena_strdup(&spec->arena, spec->args[2]), text)) {
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2",
+                        spec->args[2]);
+    }
+    reset->path = is_file ? arena_strdup(&spec->arena, spec->args[1] + 1) : NULL;
+    return is_file ? offsets_csv_read(spec->args[1] + 1, &spec->arena, &reset->list, text)
+                   : ERR_NONE;
+}
+
+static enum err parse_share(struct action_spec *spec, struct err_text *text)
+{
+    struct reset *reset = action_spec_set_kind(spec, &action_reset);
+    reset->is_share = true;
+    return parse(spec, text);
+}
+
+/* A topic on the command line restricts a file to that topic or its named partitions. */
+static bool is_in_scope(const struct action_spec *spec, const struct partition_offset *line)
+{
+    bool is_named =
+        spec->mark_count == 0 && (spec->partition < 0 || spec->partition == line->partition);
+    for (int i = 0; i < spec->mark_count; i++) {
+        is_named = is_named || spec->marks[i].number == line->partition;
+    }
+    return spec->topic[0] == '\0' || (is_named && strcmp(spec->topic, line->topic) == 0);
+}
+
+enum err reset_offsets_check_scope(struct action_spec *spec, const struct model *m,
+                                   struct err_text *text)
+{
+    const struct reset *reset = spec->data;
+    if (spec->mark_count == 0) {
+        action_spec_split_topic(spec, m);
+    }
+    if (spec->topic[0] != '\0' && model_find_topic(m, spec->topic) == NULL) {
+        return ERR_FAIL(text, ERR_NOT_FOUND, "topic %s does not exist", spec->topic);
+    }
+    FOR_EACH(o, reset->list.items, reset->list.count) {
+        if ((reset->groups == NULL || fnmatch(spec->group, o->group, 0) == 0) &&
+            is_in_scope(spec, o) && model_find_partition(m, o->topic, o->partition) == NULL) {
+            return ERR_FAIL(text, ERR_NOT_FOUND, "%.200s:%d: partition %.249s-%d does not exist",
+                            reset->path, o->line, o->topic, (int)o->partition);
+        }
+    }
+    return ERR_NONE;
+}
+
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+{
+    struct reset *reset = spec->data;
+    reset->list = offset_list_of_group(reset->list, spec->group);
+    if (reset->path != NULL && reset->list.count == 0) {
+        return ERR_FAIL(text, ERR_NOT_FOUND, "%.200s has no offsets of group %.249s", reset->path,
+                        spec->group);
+    }
+    return reset_offsets_check_scope(spec, m, text);
+}
+
+static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
+{
+    struct reset *reset = spec->data;
+    reset->target = TO_LIST;
+    reset->is_share = spec->entry->row_count > 0 &&
+                      str_equal(spec->entry->rows->detail, group_types[GROUP_SHARE].name);
+    spec->topic[0] = '\0'; /* The change journal's rows say what to restore. */
+    return ERR_NONE;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    const struct reset *reset = spec->data;
+    action_poll_group(spec, scope);
+    for (int i = 0; i < reset->list.count; i++) {
+        poll_scope_add_partition(scope, reset->list.items[i].topic, reset->list.items[i].partition);
+    }
+    if (spec->topic[0] != '\0') {
+        poll_scope_add_partition(scope, spec->topic, spec->partition);
+    }
+    scope->at_ms = reset->target == TO_TIME ? reset->value : 0;
+}
+
+static void target_text(const struct action_spec *spec, const char *offset_name, char out[TEXT_MAX])
+{
+    const struct reset *reset = spec->data;
+    out[0] = '\0';
+    switch (reset->target) {
+    case TO_TIME:
+        text_add(out, "the first offset at or after %s",
+                 time_format_local(reset->value, TEXT_BUFFER));
+        break;
+    case TO_NOTHING:
+        text_add(out, "none (delete the %ss)", offset_name);
+        break;
+    case TO_LIST:
+        text_add(out, "the offsets %s%s", spec->undo ? "from before action " : "in the file",
+                 spec->undo ? spec->entry->id : "");
+        break;
+    case TO_CURRENT:
+        text_add(out, "the %s, or the latest offset where there is none", offset_name);
+        break;
+    case TO_EARLIEST:
+        text_add(out, "the earliest offset");
+        break;
+    case TO_LATEST:
+        text_add(out, "the latest offset at the time of this preview");
+        break;
+    case TO_OFFSET:
+        text_add(out, "offset %" PRId64, reset->value);
+        break;
+    case TO_SHIFT:
+        text_add(out, "%" PRId64 " record%s %s", reset->value < 0 ? -reset->value : reset->value,
+                 text_plural(reset->value < 0 ? -reset->value : reset->value),
+                 reset->value < 0 ? "back" : "forward");
+        break;
+    }
+}
+
+static int64_t clamp(int64_t offset, int64_t start, int64_t end)
+{
+    offset = MAX(offset, start);
+    return MIN(offset, end);
+}
+
+/* Any member of a group can commit the largest offset. */
+static int64_t shift(int64_t offset, int64_t by)
+{
+    int64_t sum = 0;
+    return __builtin_add_overflow(offset, by, &sum) ? (by < 0 ? 0 : INT64_MAX) : sum;
+}
+
+/* Returns the offset to commit for partition `p`, or MODEL_UNKNOWN if the offsets needed to compute
+ * it have not been fetched. */
+static int64_t target_of(const struct reset *reset, const struct model_partition *p,
+                         int64_t committed, int64_t listed)
+{
+    int64_t start = p->log_start_offset;
+    int64_t end = p->high_watermark;
+    switch (reset->target) {
+    case TO_TIME:
+        return p->found_for_ms != reset->value ? MODEL_UNKNOWN
+               : p->found_offset == MODEL_NONE ? end
+               : !model_known(p->found_offset) ? MODEL_UNKNOWN
+                                               : clamp(p->found_offset, start, end);
+    case TO_LIST:
+        return clamp(listed, start, end);
+    case TO_EARLIEST:
+        return start;
+    case TO_LATEST:
+        return end;
+    case TO_CURRENT:
+        return model_known(committed) ? committed : end;
+    case TO_OFFSET:
+        return clamp(reset->value, start, end);
+    case TO_SHIFT:
+        return clamp(shift(committed, reset->value), start, end);
+    case TO_NOTHING:
+        break;
+    }
+    UNREACHABLE("unknown offset reset target");
+}
+
+struct planner {
+    struct action_plan *plan;
+    const struct action_spec *spec;
+    const struct model *model;
+    const struct model_group *group;
+    const struct group_type *type;
+    char blocker[TEXT_MAX]; /* Why a partition prevents the reset, or empty. */
+    bool waits;             /* The log offsets of a partition have not arrived. */
+    int overshoot_count;    /* The rows whose target lies beyond the end of the log. */
+    char overshoot[TEXT_MAX]; /* The explanation for the first of them. */
+};
+
+/* "Earliest" and "latest" keep moving, so the offset that the operator saw in the preview is
+ * reused while it is in the log. */
+static int64_t keep_previewed(const struct planner *pl, const struct model_partition *p,
+                              int64_t target)
+{
+    int index = pl->plan->row_count;
+    if (pl->plan->previewed == NULL || index >= pl->plan->previewed->row_count) {
+        return target;
+    }
+    const struct action_row *row = &pl->plan->previewed->rows[index];
+    return row->partition == p->partition && strcmp(row->topic, p->topic->name) == 0 &&
+                   row->after >= p->log_start_offset && row->after <= p->high_watermark
+               ? row->after
+               : target;
+}
+
+/* Returns why the partition's offset cannot be reset, or NULL. */
+static const char *find_blocker(const struct reset *reset, const struct model_partition *p,
+                                int64_t committed, bool deletes)
+{
+    if (p == NULL) {
+        return "does not exist";
+    }
+    if (reset->target == TO_SHIFT && committed == MODEL_NONE) {
+        return "has no committed offset to shift";
+    }
+    if (!deletes && p->leader == MODEL_NO_BROKER) {
+        return "is offline, so its log offsets are unknown";
+    }
+    return !deletes && p->high_watermark == MODEL_DENIED
+               ? "has log offsets that this user may not read"
+               : NULL;
+}
+
+static void note_overshoot(struct planner *pl, const struct model_partition *p,
+                           const struct partition_offset *to)
+{
+    const struct reset *reset = pl->spec->data;
+    int64_t offset = reset->target == TO_OFFSET ? reset->value : to->offset;
+    int64_t ahead_ms = reset->target == TO_TIME ? reset->value - pl->spec->now_ms : 0;
+    bool is_future = ahead_ms > TIME_TOLERANCE_MS && p->found_offset == MODEL_NONE;
+    if ((!is_future && offset <= p->high_watermark) || pl->overshoot_count++ > 0) {
+        return;
+    }
+    if (is_future) {
+        text_add(pl->overshoot, "the time is %s in the future; check its date and time zone",
+                 TEXT_AGE(ahead_ms));
+        return;
+    }
+    if (reset->path != NULL) {
+        text_add(pl->overshoot, "%.100s:%d: ", TEXT_SAFE(reset->path), to->line);
+    }
+    text_add(pl->overshoot,
+             "offset %" PRId64 " is beyond the end of %.100s-%d, which is at %" PRId64, offset,
+             p->topic->name, (int)p->partition, p->high_watermark);
+    time_explain_unix_number(offset, pl->spec->now_ms, pl->overshoot);
+}
+
+/* One offset for all partitions may well exceed the shorter ones. */
+static bool overshoots(const struct planner *pl)
+{
+    const struct reset *reset = pl->spec->data;
+    return pl->overshoot_count > 0 &&
+           (reset->target == TO_LIST || pl->overshoot_count == pl->plan->row_count);
+}
+
+/* Adds a row. For TO_LIST, to->offset is the new offset, or MODEL_NONE to delete it. */
+static void add_row(struct planner *pl, const struct partition_offset *to)
+{
+    struct action_plan *plan = pl->plan;
+    const struct reset *reset = pl->spec->data;
+    const struct model_partition *p = model_find_partition(pl->model, to->topic, to->partition);
+    int64_t committed = committed_offsets_find(pl->group, to->topic, to->partition);
+    bool deletes = reset->target == TO_NOTHING || to->offset == MODEL_NONE;
+    const char *blocker = find_blocker(reset, p, committed, deletes);
+    int64_t after = deletes ? MODEL_NONE : MODEL_UNKNOWN;
+    if (blocker != NULL && pl->blocker[0] == '\0') {
+        text_add(pl->blocker, "%s-%d %s", TEXT_SAFE(to->topic), (int)to->partition, blocker);
+    } else if (blocker == NULL && !deletes && model_known(p->log_start_offset) &&
+               model_known(p->high_watermark)) {
+        after = keep_previewed(pl, p, target_of(reset, p, committed, to->offset));
+        note_overshoot(pl, p, to);
+    }
+    pl->waits = pl->waits || after == MODEL_UNKNOWN;
+    /* Records above a start offset may be acknowledged, so the same offset is a change too. */
+    bool rewrites = pl->type->has_share_state && !deletes && reset->target != TO_CURRENT;
+    plan->change_count += after != committed || rewrites;
+    plan->rows[plan->row_count++] = (struct action_row){
+        .topic = arena_strdup(&plan->arena, to->topic),
+        .topic_id = p == NULL ? (struct uuid){{0}} : p->topic->id,
+        .partition = to->partition,
+        .before = committed,
+        .after = after,
+        .detail = pl->type->has_share_state ? pl->type->name : NULL,
+        .rewrites = rewrites,
+        .data = p == NULL ? NULL : arena_dup(&plan->arena, &p->high_watermark, sizeof(int64_t))};
+}
+
+static void add_undo_rows(struct planner *pl)
+{
+    const struct change_entry *entry = pl->spec->entry;
+    pl->plan->rows =
+        arena_array(&pl->plan->arena, (size_t)entry->row_count + 1, sizeof *pl->plan->rows);
+    FOR_EACH(row, entry->rows, entry->row_count) {
+        const struct model_partition *p =
+            model_find_partition(pl->model, row->topic, row->partition);
+        int64_t old = model_known(row->before) ? row->before : MODEL_NONE;
+        if (p == NULL || !uuid_equal(&p->topic->id, &row->topic_id)) {
+            action_leave_out(pl->plan, row->topic, row->partition, "the topic was deleted%s",
+                             p == NULL ? "" : " and recreated");
+        } else if (!undo_restores_number(
+                       pl->plan, row,
+                       committed_offsets_find(pl->group, row->topic, row->partition))) {
+            continue;
+        } else if (old != MODEL_NONE && model_known(p->high_watermark) &&
+                   clamp(old, p->log_start_offset, p->high_watermark) != old) {
+            action_leave_out(pl->plan, row->topic, row->partition,
+                             "its old offset, %" PRId64 ", is outside the log", old);
+        } else {
+            add_row(pl, &(struct partition_offset){row->topic, row->partition, .offset = old});
+        }
+    }
+}
+
+/* Lists the partitions that the command selects, with the offsets from its file. */
+static struct offset_list select_partitions(const struct planner *pl)
+{
+    const struct action_spec *spec = pl->spec;
+    const struct reset *reset = spec->data;
+    const struct model_topic *t = model_find_topic(pl->model, spec->topic);
+    const struct model_group *g = pl->group;
+    int most = reset->list.count + spec->mark_count + g->offset_count +
+               (t == NULL ? 0 : t->partition_count);
+    struct offset_list list = {arena_array(&pl->plan->arena, (size_t)most + 1, sizeof *list.items),
+                               0};
+    if (reset->target == TO_LIST) {
+        for (int i = 0; i < reset->list.count; i++) {
+            if (is_in_scope(spec, &reset->list.items[i])) {
+                list.items[list.count++] = reset->list.items[i];
+            }
+        }
+    } else if (spec->mark_count > 0) {
+        for (int i = 0; i < spec->mark_count; i++) {
+            list.items[list.count] =
+                (struct partition_offset){spec->marks[i].topic, spec->marks[i].number, .offset = 0};
+            list.count += spec->marks[i].number >= 0; /* Other rows are members. */
+        }
+    } else if (spec->partition >= 0) {
+        list.items[list.count++] =
+            (struct partition_offset){spec->topic, spec->partition, .offset = 0};
+    } else if (spec->topic[0] != '\0') {
+        for (int i = 0; t != NULL && i < t->partition_count; i++) {
+            list.items[list.count++] =
+                (struct partition_offset){t->name, t->partitions[i].partition, .offset = 0};
+        }
+    } else {
+        bool is_input = true;
+        for (int i = 0; i < g->offset_count; i++) {
+            list.items[list.count] = (struct partition_offset){
+                g->offsets[i].topic, g->offsets[i].partition, .offset = 0};
+            if (i == 0 || strcmp(g->offsets[i].topic, g->offsets[i - 1].topic) != 0) {
+                is_input =
+                    g->topology == NULL || topology_has_source(g->topology, g->offsets[i].topic);
+            }
+            list.count += is_input && model_known(g->offsets[i].committed);
+        }
+    }
+    offset_list_sort(&list);
+    return list;
+}
+
+static void add_rows(struct planner *pl)
+{
+    struct offset_list list = select_partitions(pl);
+    pl->plan->rows = arena_array(&pl->plan->arena, (size_t)list.count + 1, sizeof *pl->plan->rows);
+    for (int i = 0; i < list.count; i++) {
+        add_row(pl, &list.items[i]);
+    }
+}
+
+/* The coordinator deletes the offsets of unsubscribed topics while the group runs (KIP-496). */
+static bool is_blocked_by_members(const struct planner *pl)
+{
+    const struct model_group *g = pl->group;
+    FOR_EACH(row, pl->plan->rows, pl->plan->row_count) {
+        const struct model_offset *o =
+            model_find_offset(g, g->offset_count, row->topic, row->partition);
+        if (row->after != MODEL_NONE || (o != NULL && !o->is_unsubscribed)) {
+            return g->member_count > 0;
+        }
+    }
+    /* Stopping the consumers does not help an undo of offsets that have moved on. */
+    return g->member_count > 0 && pl->plan->row_count == 0 && !pl->spec->undo;
+}
+
+static void refuse_active_group(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    const struct model_group *g = pl->group;
+    /* The operator wants to check the targets before stopping the consumers. */
+    plan->pending = pl->waits && pl->blocker[0] == '\0';
+    text_add(plan->notice,
+             "Cannot reset: the group has %d active member%s. Stop its consumers first.",
+             g->member_count, text_plural(g->member_count));
+    if (pl->type->accepts_leave_group && g->group[0] != '-') {
+        advice_add(plan->notice,
+                   " If they were killed, wait, or run: barnabas group remove-member %s all "
+                   "--confirm %s",
+                   ADVICE_NAME(g->group), ADVICE_NAME(g->group));
+    }
+}
+
+static void validate_targets(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    if (pl->waits) {
+        PLAN_WAIT(plan, "Waiting for the log start and end offsets.");
+    } else if (overshoots(pl)) {
+        text_add(plan->notice, "Cannot reset: %s. To skip all records, use latest.", pl->overshoot);
+    } else if (plan->change_count == 0) {
+        PLAN_NOTHING_TO_DO(plan, "all offsets are already at the target.");
+    } else {
+        plan->possible = true;
+    }
+}
+
+static void validate(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    const struct model_group *g = pl->group;
+    const struct reset *reset = pl->spec->data;
+    char *notice = plan->notice;
+    if ((reset->is_share || pl->spec->undo) && reset->is_share != pl->type->has_share_state) {
+        text_add(notice, "Cannot reset: this id %s a %s group.",
+                 pl->spec->undo ? "now belongs to" : "already belongs to", pl->type->name);
+    } else if (g->offsets_unconfirmed) {
+        committed_offsets_await_confirmation(plan, g);
+    } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
+        PLAN_WAIT(plan, "Waiting for the group's members and offsets.");
+    } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
+        text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
+                 g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
+    } else if (is_blocked_by_members(pl)) {
+        refuse_active_group(pl);
+    } else if (plan->row_count == 0 && !pl->spec->undo && reset->target == TO_LIST) {
+        text_add(notice, "Cannot reset: the file does not list these partitions.");
+    } else if (plan->row_count == 0 && !pl->spec->undo) {
+        text_add(notice,
+                 "Cannot reset: no partition is selected, and the group has no %ss. Name a topic.",
+                 pl->type->offset_name);
+    } else if (pl->blocker[0] != '\0') {
+        text_add(notice, "Cannot reset: partition %s. Name the topic or partitions to reset.",
+                 pl->blocker);
+    } else {
+        validate_targets(pl);
+    }
+}
+
+void reset_offsets_declare_effects(struct action_plan *plan)
+{
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        PLAN_EFFECT(plan, EFFECT_MOVES_OFFSET, row->topic, row->partition, .from = row->before,
+                    .to = row->after);
+    }
+}
+
+/* Names the topics that a reset of all committed offsets covers only in part. */
+static void warn_uncommitted(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    char topics[TEXT_MAX] = "";
+    int missing = 0;
+    for (int i = 0; i < plan->row_count; i += action_rows_of_topic(plan, i)) {
+        const struct model_topic *t = model_find_topic(pl->model, plan->rows[i].topic);
+        int count = t == NULL ? 0 : t->partition_count - action_rows_of_topic(plan, i);
+        if (count > 0 && strlen(topics) < TEXT_MAX / 4) {
+            text_add(topics, "%s%s", missing == 0 ? "" : ", ", t->name);
+        }
+        missing += MAX(count, 0);
+    }
+    if (missing > 0) {
+        PLAN_NOTE(plan,
+                  "Not reset: %d partition%s without a %s. Name a topic to reset all "
+                  "its partitions: %s.",
+                  missing, text_plural(missing), pl->type->offset_name, TEXT_SAFE(topics));
+    }
+}
+
+/* Says what the reset does to the state that a share or streams group has beside its offsets. */
+static void warn_about_state(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    bool moves_offset = ARRAY_ANY(row, plan->rows, plan->row_count, row->before != row->after);
+    if (pl->group->member_count > 0) {
+        PLAN_NOTE(plan, "No member subscribes to these topics, so the group keeps running. An undo "
+                        "requires stopping its consumers.");
+    } else if (pl->type->has_share_state) {
+        PLAN_NOTE(plan,
+                  "Acknowledgements and delivery counts are discarded, and no undo restores them: "
+                  "every record from the start offset on is delivered again.");
+        plan->irreversible = moves_offset ? NULL : "acknowledgements cannot be restored";
+    } else if (pl->type->has_topology) {
+        PLAN_NOTE(plan, "State stores keep their contents. To start without them, also delete the "
+                        "application's internal topics and local state.");
+    }
+}
+
+static void describe_scope(const struct action_spec *spec, const struct group_type *type,
+                           char out[TEXT_MAX])
+{
+    const struct reset *reset = spec->data;
+    if (reset->target == TO_LIST || (spec->mark_count > 1 && spec->topic[0] != '\0')) {
+        text_add(out, "the partitions listed below");
+    } else if (spec->topic[0] != '\0') {
+        text_sanitize(spec->topic, out);
+        if (spec->partition >= 0) {
+            text_add(out, "-%d", (int)spec->partition);
+        }
+    } else if (spec->mark_count > 0) {
+        text_add(out, "the marked partitions");
+    } else {
+        /* A view whose rows are the group's partitions passes its marks even if there are none. */
+        text_add(out, "all %ss%s%s", type->offset_name,
+                 type->has_topology ? " of the source topics" : "",
+                 spec->marks != NULL ? " (to reset fewer, mark rows with Space)" : "");
+    }
+}
+
+static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, struct err_text *text)
+{
+    static const struct model_group new_group = {.members_state = MODEL_READ,
+                                                 .offsets_state = MODEL_READ};
+    char safe[TEXT_MAX];
+    const struct reset *reset = spec->data;
+    const struct model_group *g = model_find_group(m, spec->group);
+    bool is_whole = reset->target != TO_LIST && spec->topic[0] == '\0' && spec->mark_count == 0;
+    struct planner pl = {plan, spec, m, .group = g != NULL ? g : &new_group};
+    pl.type = g == NULL && reset->is_share ? &group_types[GROUP_SHARE] : group_type_of(pl.group);
+    struct reset_plan data = {pl.type, g == NULL,
+                              reset->target == TO_NOTHING && spec->mark_count == 0 &&
+                                  spec->partition < 0};
+    text_add(plan->title, "Reset the offsets of group %s", text_sanitize(spec->group, safe));
+
+    if (g == NULL &&
+        (is_whole || reset->target == TO_NOTHING || m->parts[MODEL_GROUPS].state != MODEL_READ)) {
+        action_set_missing_group_error(m, spec->group, text);
+        return false;
+    }
+    if (g == NULL) {
+        PLAN_DETAIL(plan, "group", "%s, which does not exist yet", safe);
+    } else {
+        PLAN_DETAIL(plan, "group", "%s, state %s, coordinator %d", safe,
+                    TEXT_SAFE(text_or(g->state, "unknown")), (int)g->coordinator);
+    }
+    describe_scope(spec, pl.type, action_add_detail(plan, "scope"));
+    target_text(spec, pl.type->offset_name, action_add_detail(plan, "to"));
+    plan->phases = 1u << ACTION_PHASE_OFFSETS;
+    plan->data = arena_dup(&plan->arena, &data, sizeof data);
+    (spec->undo ? add_undo_rows : add_rows)(&pl);
+    validate(&pl);
+    reset_offsets_declare_effects(plan);
+    if (g == NULL && plan->possible && !spec->undo) {
+        plan->created = arena_strdup(&plan->arena, spec->group);
+        text_add(plan->notice, "The reset creates the group; check the spelling of its id.%s",
+                 reset->is_share ? "" : " For a share group, use `group reset --create-share`.");
+    } else if (is_whole && reset->target != TO_NOTHING &&
+               (plan->possible || plan->already_applied)) {
+        warn_uncommitted(&pl);
+    }
+    if (g != NULL && plan->possible) {
+        warn_about_state(&pl);
+    }
+    return true;
+}
+
+void reset_offsets_format_row(const struct action_row *r, char out[TEXT_MAX])
+{
+    /* The data of a row is the high watermark. */
+    int64_t end = r->data == NULL ? MODEL_UNKNOWN : *(const int64_t *)r->data;
+    text_add(out, "offset %s", TEXT_NUMBER(r->before));
+    if (r->before == r->after && !r->rewrites) {
+        text_add(out, " (unchanged)");
+    } else {
+        text_add(out, " -> %s", TEXT_NUMBER(r->after));
+    }
+    if (model_known(end) && model_known(r->after)) {
+        text_add(out, ", new lag %s", TEXT_COUNT(end > r->after ? end - r->after : 0));
+    }
+}
+
+/* Appends "--topic NAME:0,1,2" for each topic that has selected rows. */
+static void add_topic_options(const struct action_plan *plan,
+                              bool (*selects)(const struct action_row *row), struct bytes *out)
+{
+    const struct reset_plan *data = plan->data;
+    const char *last = "";
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (selects(row)) {
+            bool is_new = strcmp(last, row->topic) != 0;
+            if (is_new) {
+                kafka_command_option(out, data->type->topic_option, row->topic);
+            }
+            if (!data->type->has_share_state || !data->deletes_topics) {
+                bytes_printf(out, "%c%d", is_new ? ':' : ',', (int)row->partition);
+            }
+            last = row->topic;
+        }
+    }
+}
+
+static void add_reset_options(const struct action *a, struct bytes *out)
+{
+    static const char *const options[] = {
+        [TO_EARLIEST] = "--to-earliest", [TO_LATEST] = "--to-latest",
+        [TO_OFFSET] = "--to-offset",     [TO_SHIFT] = "--shift-by",
+        [TO_CURRENT] = "--to-current",   [TO_TIME] = "--to-datetime"};
+    const struct action_spec *spec = &a->spec;
+    const struct reset *reset = spec->data;
+    const struct group_type *type = ((const struct reset_plan *)a->plan.data)->type;
+    /* kafka-share-groups.sh cannot shift offsets, and its --to-current discards acknowledgements.
+     */
+    if (reset->target == TO_LIST ||
+        (type->has_share_state && (reset->target == TO_SHIFT || reset->target == TO_CURRENT))) {
+        bytes_printf(out, " --from-file <(printf '%%s\\n'");
+        FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+            if (committed_offsets_sets(row)) {
+                kafka_command_option(out, "", row->topic);
+                bytes_printf(out, ",%d,%" PRId64, (int)row->partition, row->after);
+            }
+        }
+        bytes_printf(out, ")");
+        return;
+    }
+    bytes_printf(out, " %s", options[reset->target]);
+    if (reset->target == TO_OFFSET || reset->target == TO_SHIFT) {
+        bytes_printf(out, " %" PRId64, reset->value);
+    } else if (reset->target == TO_TIME) {
+        kafka_command_option(out, "", time_format_utc(reset->value, TEXT_BUFFER));
+    }
+    if (spec->mark_count > 0 || spec->partition >= 0) {
+        add_topic_options(&a->plan, committed_offsets_sets, out);
+    } else if (spec->topic[0] != '\0') {
+        kafka_command_option(out, type->topic_option, spec->topic);
+    } else {
+        bytes_printf(out, " %s", type->all_topics_option);
+    }
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    const struct reset_plan *data = a->plan.data;
+    if (committed_offsets_any(&a->plan, committed_offsets_deletes) && data->type->has_share_state &&
+        !data->deletes_topics) {
+        return; /* kafka-share-groups.sh deletes only the offsets of whole topics. */
+    }
+    if (committed_offsets_any(&a->plan, committed_offsets_sets)) {
+        kafka_command_begin(out, a, data->type->tool);
+        kafka_command_option(out, "--group", a->spec.group);
+        bytes_printf(out, " --reset-offsets");
+        add_reset_options(a, out);
+        bytes_printf(out, " --execute");
+    }
+    if (committed_offsets_any(&a->plan, committed_offsets_deletes)) {
+        kafka_command_begin(out, a, data->type->tool);
+        kafka_command_option(out, "--group", a->spec.group);
+        bytes_printf(out, " --delete-offsets");
+        add_topic_options(&a->plan, committed_offsets_deletes, out);
+    }
+}
+
+struct sender {
+    const char *group;
+    int attempts; /* To reach the coordinator of a new group. */
+};
+
+static void send_changes(struct admin_request *r, const char *group)
+{
+    const struct reset_plan *data = r->plan->data;
+    if (data->type->has_share_state) {
+        (data->deletes_topics ? share_offsets_delete : share_offsets_alter)(r, group);
+    } else {
+        committed_offsets_send(r, group);
+    }
+}
+
+static void probe_coordinator(void *ctx);
+
+static void on_probe(void *ctx, const struct client_result *from)
+{
+    struct admin_request *r = ctx;
+    struct sender *sender = r->data;
+    const struct describe_groups_response *response = from->response;
+    enum kafka_error code = response != NULL && response->groups.count > 0
+                                ? response->groups.items[0].error_code
+                                : from->kafka_error;
+    if ((code == KAFKA_COORDINATOR_NOT_AVAILABLE || code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+         code == KAFKA_NOT_COORDINATOR) &&
+        ++sender->attempts < ADMIN_TIMEOUT_MS / COORDINATOR_RETRY_MS) {
+        admin_client_defer(r->client, COORDINATOR_RETRY_MS, probe_coordinator, r);
+    } else {
+        send_changes(r, sender->group);
+    }
+}
+
+/* The lookup of a cluster's first group creates __consumer_offsets. The commit is never repeated,
+ * so a read-only request waits until the coordinator has loaded. */
+static void probe_coordinator(void *ctx)
+{
+    struct admin_request *r = ctx;
+    const struct sender *sender = r->data;
+    struct describe_groups_request *body = arena_alloc(&r->arena, sizeof *body);
+    *ADMIN_ARRAY(r, body->groups, 1) = wire_str(sender->group);
+    struct client_request request =
+        client_request_of(WIRE_DESCRIBE_GROUPS, body, ADMIN_TIMEOUT_MS, on_probe, r);
+    admin_client_send(r->client, cluster_coordinator(sender->group), &request);
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct sender sender = {.group = a->spec.group};
+    const struct reset_plan *data = a->plan.data;
+    r->data = arena_dup(&r->arena, &sender, sizeof sender);
+    if (data->creates_group) {
+        probe_coordinator(r);
+    } else {
+        send_changes(r, a->spec.group);
+    }
+}
+
+static void format_success(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Reset: %d offset%s of group %s.", a->plan.change_count,
+             text_plural(a->plan.change_count), TEXT_SAFE(a->spec.group));
+}
+
+const char *reset_offsets_advice(enum kafka_error code)
+{
+    switch (code) {
+    case KAFKA_UNKNOWN_MEMBER_ID:
+    case KAFKA_REBALANCE_IN_PROGRESS:
+    case KAFKA_ILLEGAL_GENERATION:
+    case KAFKA_NON_EMPTY_GROUP:
+        return "A consumer has joined the group. Nothing was changed; stop the consumer and retry.";
+    case KAFKA_GROUP_SUBSCRIBED_TO_TOPIC:
+        return "A member has subscribed to the topic. Stop that consumer and retry.";
+    case KAFKA_GROUP_AUTHORIZATION_FAILED:
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        return "Resetting offsets requires the READ permission on the group and its topics, and "
+               "deleting them requires DELETE on the group.";
+    case KAFKA_COORDINATOR_NOT_AVAILABLE:
+    case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+    case KAFKA_NOT_COORDINATOR:
+        return "The group coordinator is unavailable or loading. Nothing was changed; try again in "
+               "a few seconds.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+bool reset_offsets_verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    int matching = 0;
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        const struct model_group *g =
+            model_find_group(m, row->group != NULL ? row->group : a->spec.group);
+        matching += committed_offsets_find(g, row->topic, row->partition) == row->after;
+    }
+    text_add(now, "%d of %d partition%s at the target offset", matching, a->plan.row_count,
+             text_plural(a->plan.row_count));
+    return matching == a->plan.row_count;
+}
+
+ACTION_KIND(action_reset) = {
+    .name = "reset",
+    .parse = parse,
+    .resolve = resolve,
+    .poll_scope = poll_scope,
+    .plan = plan_reset,
+    ACTION_READS_GROUP,
+    .kafka_command = kafka_command,
+    .send = send_request,
+    .done = format_success,
+    .unknown = "The reset may have succeeded and will not be retried. Check the group's committed "
+               "offsets.",
+    .lasting_effect = "any processing of records by consumers since the reset",
+    .undo = undo,
+    RESET_OFFSETS_OPS,
+};
+
+const struct action_ops action_create_share_group = {.parse = parse_share};

@@ -1,0 +1,352 @@
+/* `cluster apply`: makes the cluster match a manifest.
+ *
+ * Happy path: the configs of the manifest's topics are read, the difference is previewed, the
+ * brokers validate all of it, and it is sent in batches.
+ *
+ * Failure modes: an error in the file, an object that cannot be read and a change that fails
+ * validation are reported with their line, and nothing is applied. A later failure stops the
+ * action; applying the file again continues it. */
+#include "console/features/manifest/apply.h"
+
+#include <unistd.h>
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "common/wire/messages/list_groups.h"
+#include "console/core/engine/change_entry.h"
+#include "console/core/engine/replica_loss.h"
+#include "console/core/poller/responses/responses.h"
+#include "console/core/snapshot/freshness.h"
+#include "console/core/text/security_syntax.h"
+
+enum { TOPICS_PER_QUERY = 500, TIMEOUT_PER_OBJECT_MS = 30, MAX_EXTRA_TIMEOUT_MS = 60000 };
+
+static void extend_timeout(struct action_spec *spec, int64_t objects)
+{
+    spec->extra_timeout_ms = MIN(objects * TIMEOUT_PER_OBJECT_MS, MAX_EXTRA_TIMEOUT_MS);
+}
+
+/* The arguments are FILE and, for pruning, a prefix; see options_merge_prune(). */
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    struct apply_spec *s = spec->data;
+    bool is_piped = strcmp(spec->args[0], "-") == 0 && !isatty(STDIN_FILENO);
+    if (!manifest_read(&s->wanted, &spec->arena, is_piped ? "/dev/stdin" : spec->args[0], text)) {
+        return ERR_INVALID;
+    }
+    extend_timeout(spec, s->wanted.topic_count + s->wanted.entry_count);
+    if (spec->arg_count == 1) {
+        return ERR_NONE;
+    }
+    s->prune_prefix =
+        spec->args[1][0] == '\0' ? s->wanted.prefix : arena_strdup(&spec->arena, spec->args[1]);
+    if (s->wanted.incomplete_line != 0) {
+        err_set(text,
+                "%s:%d: cannot prune with an incomplete export; add what it lacks and remove "
+                "the key `incomplete`",
+                spec->args[0], s->wanted.incomplete_line);
+    } else if (!starts_with(s->prune_prefix, s->wanted.prefix)) {
+        err_set(text, "--prefix %s: %s covers only the names that start with %s", spec->args[1],
+                spec->args[0], s->wanted.prefix);
+    } else {
+        return ERR_NONE;
+    }
+    return ERR_INVALID;
+}
+
+/* Builds a manifest of the old values of defaults, configs, ACLs and quotas. */
+static enum err undo(struct action_spec *spec, struct err_text *text)
+{
+    struct manifest *old = &((struct apply_spec *)spec->data)->wanted;
+    size_t capacity = (size_t)spec->entry->row_count + 1;
+    struct manifest_config *config = arena_array(&spec->arena, capacity, sizeof *config);
+    struct manifest_topic *t = NULL;
+    old->topics = arena_array(&spec->arena, capacity, sizeof *old->topics);
+    old->entries = arena_array(&spec->arena, capacity, sizeof *old->entries);
+    old->defaults = (struct manifest_topic){
+        .name = "", .configs = arena_array(&spec->arena, capacity, sizeof *config)};
+    extend_timeout(spec, spec->entry->row_count);
+    for (int i = 0; i < spec->entry->row_count; i++) {
+        const struct action_row *row = &spec->entry->rows[i];
+        struct security_entry e;
+        if (starts_with(row->topic, APPLY_CONFIG_ROW)) {
+            char *key = arena_strdup(&spec->arena, row->topic + strlen(APPLY_CONFIG_ROW));
+            const char *name = strsep(&key, " ");
+            /* The rows of a new topic have no id. The topic stays, so it keeps its configs. */
+            if (key == NULL || uuid_is_zero(&row->topic_id)) {
+                continue;
+            }
+            if (t == NULL || strcmp(t->name, name) != 0) {
+                t = &old->topics[old->topic_count++];
+                *t = (struct manifest_topic){name, i, {-1, i}, {-1, i}, .configs = config};
+            }
+            *config++ = (struct manifest_config){{key, row->from_text}, i};
+            t->config_count++;
+        } else if (starts_with(row->topic, APPLY_DEFAULT_ROW)) {
+            old->defaults.configs[old->defaults.config_count++] = (struct manifest_config){
+                {row->topic + strlen(APPLY_DEFAULT_ROW), row->from_text}, i};
+        } else if (security_parse_name(&spec->arena, row->topic, &e) && e.kind != SECURITY_USER) {
+            e.value = row->from_text;
+            old->entries[old->entry_count++] = (struct manifest_entry){e, i};
+            old->security_lines[e.kind] = 1;
+        } else if (row->partition < 0 && !starts_with(row->topic, APPLY_TOPIC_ROW)) {
+            err_set(text, "the change entry for %.300s cannot be restored", row->topic);
+            return ERR_UNSUPPORTED;
+        }
+    }
+    manifest_sort_topics(old);
+    return ERR_NONE;
+}
+
+static const struct manifest *wanted_of(const struct action_spec *spec)
+{
+    return &((const struct apply_spec *)spec->data)->wanted;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    const struct manifest *wanted = wanted_of(spec);
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        scope->parts |= wanted->security_lines[kind] != 0 ? 1u << security_kinds[kind].part : 0;
+    }
+    scope->parts |= spec->undo ? 1u << MODEL_LOG_DIRS : 0;
+    for (int i = 0; i < wanted->topic_count; i++) {
+        scope->parts |= wanted->topics[i].replicas.value > 0 ? 1u << MODEL_LOG_DIRS : 0;
+        if (wanted->topics[i].replicas.value > 0) {
+            replica_loss_poll_topic(scope, wanted->topics[i].name);
+        }
+        for (int k = 0; k < wanted->topics[i].config_count; k++) {
+            struct config_list one = {&wanted->topics[i].configs[k].change, 1};
+            config_list_poll_scope(&one, scope);
+        }
+    }
+}
+
+/* A listing that has failed counts as fresh, because the plan reports the failure. */
+static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX])
+{
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        const struct model_part *part = &m->parts[security_kinds[kind].part];
+        if (wanted_of(spec)->security_lines[kind] != 0 && part->error == NULL &&
+            part->read_ms < since_ms) {
+            return false;
+        }
+    }
+    return action_cluster_fresh(spec, m, since_ms, why);
+}
+
+DEFINE_ORDER(compare_topics, struct apply_topic, strcmp(a->name, b->name));
+
+static void read_hold(UNUSED struct action_query *q, const void *response, void *item)
+{
+    const struct list_deleted_topics_response *r = response;
+    ((struct apply_topic *)item)->hold_ms =
+        r->error_code == KAFKA_NONE ? r->retention_ms : MODEL_UNKNOWN;
+}
+
+static void read_groups(struct action_query *q, const void *response, UNUSED void *item)
+{
+    const struct list_groups_response *r = response;
+    enum service_evidence *evidence = &((struct apply_queried *)q->data)->evidence;
+    *evidence =
+        MAX(*evidence, r->error_code == KAFKA_NONE ? SERVICE_NO_GROUP : SERVICE_GROUPS_UNKNOWN);
+    FOR_EACH_ITEM(g, r->groups) {
+        if (wire_str_is(g->protocol_type, "connect")) {
+            *evidence = SERVICE_CONNECT_GROUP;
+        } else if (wire_str_is(g->protocol_type, "sr")) {
+            *evidence = MAX(*evidence, SERVICE_REGISTRY_GROUP);
+        }
+    }
+}
+
+static void query_groups(struct action_query *q, const struct model *m)
+{
+    ADMIN_BODY(q, list_groups_request, body);
+    /* ListGroups hides groups from a user without Describe on the cluster, as this listing needs.
+     */
+    bool is_complete = m->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (model_broker_responds(m, b->id)) {
+            action_query_send(q, cluster_broker(b->id), WIRE_LIST_GROUPS, INT16_MAX, body,
+                              read_groups, NULL);
+        } else {
+            is_complete = false;
+        }
+    }
+    ((struct apply_queried *)q->data)->evidence =
+        is_complete ? SERVICE_NO_GROUP : SERVICE_GROUPS_UNKNOWN;
+}
+
+/* Snapshots hold the full configs of too few topics, so a query reads them, a page at a time. */
+struct config_pages {
+    int next; /* An index of apply_queried.topics. */
+    bool reads_holds;
+};
+
+static struct describe_configs_request *new_request(struct action_query *q, int8_t type, int count)
+{
+    struct describe_configs_request *body = arena_alloc(&q->arena, sizeof *body);
+    body->include_synonyms = body->include_own_settings = true;
+    ADMIN_ARRAY(q, body->resources, count);
+    for (int i = 0; i < count; i++) {
+        body->resources.items[i].resource_type = type;
+        body->resources.items[i].configuration_keys.count = -1;
+    }
+    return body;
+}
+
+/* Stores the configs of the broker or of a page, and requests the next page. */
+static void read_page(struct action_query *q, const void *response, void *item)
+{
+    const struct describe_configs_response *r = response;
+    struct config_pages *p = item;
+    struct apply_queried *queried = q->data;
+    FOR_EACH_ITEM(from, r->results) {
+        struct apply_topic *t =
+            apply_find_topic(queried, text_or(wire_str_dup(&q->arena, from->resource_name), ""));
+        if (from->resource_type == CONFIG_RESOURCE_BROKER) {
+            read_resource_configs(&q->arena, from, NULL, q->started_ms, &queried->broker);
+        } else if (t != NULL && from->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+            read_resource_configs(&q->arena, from, &queried->broker, q->started_ms, &t->settings);
+        }
+    }
+    int count = MIN(TOPICS_PER_QUERY, queried->topic_count - p->next);
+    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_TOPIC, count);
+    for (int i = 0; i < count; i++) {
+        struct apply_topic *t = &queried->topics[p->next++];
+        const struct manifest_topic *w = manifest_find_topic(wanted_of(&q->action->spec), t->name);
+        body->resources.items[i].resource_name = wire_str(t->name);
+        if (p->reads_holds && (w == NULL || w->is_absent)) {
+            ADMIN_BODY(q, list_deleted_topics_request, hold);
+            hold->name = wire_str(t->name);
+            action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, hold, read_hold, t);
+        }
+    }
+    if (count > 0) {
+        action_query_send(q, cluster_any(), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_page, p);
+    }
+}
+
+static void query_topics(struct action_query *q, const struct action_spec *spec,
+                         const struct model *m, int broker)
+{
+    struct apply_queried *queried = q->data;
+    const struct manifest *wanted = wanted_of(spec);
+    struct config_pages pages = {.reads_holds = m->healing != NULL && !spec->undo};
+    queried->topics = arena_array(&q->arena, (size_t)m->topic_count + 1, sizeof *queried->topics);
+    FOR_EACH(t, m->topics, m->topic_count) {
+        if (manifest_find_topic(wanted, t->name) != NULL ||
+            apply_prunes(spec->data, MANIFEST_TOPICS, t->name)) {
+            queried->topics[queried->topic_count++] = (struct apply_topic){
+                arena_strdup(&q->arena, t->name),
+                .hold_ms = m->parts[MODEL_HEALING].is_unsupported ? 0 : MODEL_UNKNOWN};
+        }
+    }
+    ARRAY_SORT(queried->topics, queried->topic_count, compare_topics);
+    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_BROKER, 1);
+    body->resources.items->resource_name = wire_str(arena_printf(&q->arena, "%d", broker));
+    action_query_send(q, cluster_broker(broker), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_page,
+                      arena_dup(&q->arena, &pages, sizeof pages));
+    if (((const struct apply_spec *)spec->data)->prune_prefix != NULL) {
+        query_groups(q, m);
+    }
+}
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    const struct manifest *wanted = wanted_of(spec);
+    struct apply_queried *queried = q->data = arena_alloc(&q->arena, sizeof *queried);
+    struct security_list rules = {0};
+    ITEMS_RESERVE(
+        &q->arena, rules,
+        ARRAY_SUM(int, w, wanted->entries, wanted->entry_count, w->entry.kind == SECURITY_POLICY));
+    FOR_EACH(w, wanted->entries, wanted->entry_count) {
+        const struct security_entry *now =
+            security_find(m->security.entries[w->entry.kind], &w->entry);
+        if (w->entry.kind == SECURITY_POLICY &&
+            (now == NULL || !str_equal(now->value, w->entry.value))) {
+            rules.items[rules.count++] = w->entry;
+        }
+    }
+    policy_preview_query(q, m, rules, &queried->policies);
+    /* Nothing uses the configs between two batches. */
+    const struct model_broker *broker =
+        ARRAY_FIND(b, m->brokers, m->broker_count, model_broker_responds(m, b->id));
+    if (broker != NULL && !action_is_running(q->action)) {
+        query_topics(q, spec, m, broker->id);
+    }
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    const struct apply_row *data = row->data;
+    text_add(out, "%s%s", TEXT_SAFE(data->description),
+             data->is_destructive ? "  [destructive]" : "");
+}
+
+static enum batch_step advance(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    if (action_plan_is_mixed(&a->plan)) {
+        if (!action_reassignments_fresh(&a->spec, m, a->response_ms, why)) {
+            text_format(why, "the controller does not list the reassignments");
+            return m->taken_ms - MAX(a->response_ms, a->copied_ms) > ACTION_VERIFY_TIMEOUT_MS
+                       ? BATCH_STEP_STOP
+                       : BATCH_STEP_WAIT;
+        }
+        enum batch_step step = batch_advance(a, m, why);
+        /* The time for the comparison with the file starts when the copies end. */
+        a->response_ms = step == BATCH_STEP_END ? m->taken_ms : a->response_ms;
+        return step;
+    }
+    if (a->stop) {
+        text_add(why, "requested by the operator");
+        return BATCH_STEP_STOP;
+    }
+    /* The controller accepts topics much faster than Kafka's brokers create their logs. */
+    const struct apply_row *last = a->plan.rows[a->batch.to - 1].data;
+    if (last->step == APPLY_CREATE_TOPICS && model_find_topic(m, last->topic) == NULL &&
+        m->taken_ms - a->response_ms < ACTION_VERIFY_TIMEOUT_MS) {
+        return BATCH_STEP_WAIT;
+    }
+    return batch_select_next(a) ? BATCH_STEP_SEND : BATCH_STEP_END;
+}
+
+/* The change has taken effect once a new plan is empty. */
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    struct action_plan rest = {0};
+    apply_plan(&rest, &a->spec, m, NULL);
+    if (rest.possible) {
+        text_add(now, "%d difference%s left", rest.change_count, text_plural(rest.change_count));
+    } else if (!rest.already_applied) {
+        text_add(now, "the cluster cannot be compared with the plan");
+    } else {
+        text_add(now, "%s", a->spec.undo ? "as planned" : "the cluster matches the file");
+    }
+    arena_free(&rest.arena);
+    return rest.already_applied;
+}
+
+ACTION_KIND(action_apply) = {
+    .name = "apply",
+    .data_size = sizeof(struct apply_spec),
+    .parse = parse,
+    .poll_scope = poll_scope,
+    .query = query,
+    .is_fresh = is_fresh,
+    .plan = apply_plan,
+    .row = format_row,
+    .send = apply_send,
+    .can_validate = true,
+    .advance = advance,
+    .verify = verify,
+    .state_label = "now",
+    .failed = "Nothing was applied",
+    .api = "one of these changes",
+    .unknown = "Some changes may have been made. Run the command again to make the others.",
+    .lasting_effect = "the effects of the settings and ACLs while they applied",
+    .undo = undo,
+    .checks_topic_ids = true,
+};

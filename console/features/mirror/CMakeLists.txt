@@ -1,0 +1,1 @@
+feature(FOLDERS copy copy/groups USES feature_settings)

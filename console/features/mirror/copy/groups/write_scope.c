@@ -1,0 +1,185 @@
+#include "console/features/mirror/copy/groups/write_scope.h"
+
+#include "common/base/hash.h"
+
+/* Beyond this many remembered rights, every application may write everything. */
+enum { GRANTS_MAX = 1000000 };
+
+struct grant {
+    UT_hash_handle hh;
+    uint64_t update; /* The last one that had it. */
+    char principal[];
+};
+
+/* A literal name or a prefix, with the principals who may read such groups or write such topics. */
+struct pattern {
+    UT_hash_handle hh;
+    uint64_t update; /* The last one that had any ACL for it. */
+    struct grant *grants;
+    char name[];
+};
+
+struct resources {
+    struct pattern *literals;
+    struct pattern *prefixes;
+};
+
+struct write_scope {
+    struct resources groups;
+    struct resources topics;
+    uint64_t update;
+    size_t entry_count;
+};
+
+struct write_scope *write_scope_new(void)
+{
+    return mem_zalloc(sizeof(struct write_scope));
+}
+
+static void free_patterns(struct pattern *table)
+{
+    struct pattern *first = table;
+    HASH_CLEAR(hh, table);
+    HASH_FOREACH(pattern, first) {
+        struct grant *grants = pattern->grants;
+        HASH_CLEAR(hh, pattern->grants);
+        HASH_FOREACH(grant, grants) {
+            mem_free(grant);
+        }
+        mem_free(pattern);
+    }
+}
+
+void write_scope_free(struct write_scope *scope)
+{
+    free_patterns(scope->groups.literals);
+    free_patterns(scope->groups.prefixes);
+    free_patterns(scope->topics.literals);
+    free_patterns(scope->topics.prefixes);
+    mem_free(scope);
+}
+
+static struct pattern *get_pattern(struct write_scope *scope, struct pattern **table,
+                                   const char *name)
+{
+    size_t size = strlen(name);
+    struct pattern *pattern = HASH_GET(*table, name, size);
+    if (pattern == NULL) {
+        pattern = mem_zalloc(sizeof *pattern + size + 1);
+        memcpy(pattern->name, name, size + 1);
+        HASH_ADD_KEYPTR(hh, *table, pattern->name, size, pattern);
+        scope->entry_count++;
+    }
+    return pattern;
+}
+
+static void add_grant(struct write_scope *scope, struct pattern *pattern, const char *principal)
+{
+    size_t size = strlen(principal);
+    struct grant *grant = HASH_GET(pattern->grants, principal, size);
+    if (grant == NULL) {
+        grant = mem_zalloc(sizeof *grant + size + 1);
+        memcpy(grant->principal, principal, size + 1);
+        HASH_ADD_KEYPTR(hh, pattern->grants, grant->principal, size, grant);
+        scope->entry_count++;
+    }
+    grant->update = scope->update;
+}
+
+static void add_acl(struct write_scope *scope, const struct acl *acl)
+{
+    bool is_group = acl->resource_type == ACL_GROUP;
+    struct resources *resources = is_group ? &scope->groups : &scope->topics;
+    /* A vendor's own kind of pattern or right may cover anything. */
+    bool is_known = acl->pattern_type == ACL_LITERAL || acl->pattern_type == ACL_PREFIXED;
+    struct pattern *pattern = get_pattern(
+        scope, acl->pattern_type == ACL_PREFIXED ? &resources->prefixes : &resources->literals,
+        is_known ? acl->resource_name : "*");
+    pattern->update = scope->update;
+    if (acl->permission_type != ACL_DENY &&
+        (acl->operation <= ACL_ALL || acl->operation == (is_group ? ACL_READ : ACL_WRITE))) {
+        add_grant(scope, pattern, acl->principal);
+    }
+}
+
+void write_scope_update(struct write_scope *scope, const struct acl *acls, size_t count)
+{
+    scope->update++;
+    FOR_EACH(acl, acls, count) {
+        if ((acl->resource_type == ACL_GROUP || acl->resource_type == ACL_TOPIC) &&
+            scope->entry_count < GRANTS_MAX) {
+            add_acl(scope, acl);
+        }
+    }
+}
+
+struct search {
+    const struct write_scope *scope;
+    struct arena *arena;
+    struct user_set users;
+    bool has_acl;   /* A current ACL covers the resource. */
+    bool has_grant; /* A current ACL gives the right. */
+};
+
+static void add_users(struct search *search, const struct pattern *pattern)
+{
+    if (pattern == NULL) {
+        return;
+    }
+    search->has_acl |= pattern->update == search->scope->update;
+    HASH_FOREACH(grant, pattern->grants) {
+        /* The members of a role or of a group of users are not in the ACLs. */
+        search->users.has_anyone |=
+            !starts_with(grant->principal, "User:") || strcmp(grant->principal, "User:*") == 0;
+        search->has_grant |= grant->update == search->scope->update;
+        *PUSH_ITEM(search->arena, search->users) = grant->principal;
+    }
+}
+
+static void add_named_users(struct search *search, const struct resources *resources,
+                            const char *name)
+{
+    size_t size = strlen(name);
+    add_users(search, HASH_GET(resources->literals, name, size));
+    for (size_t i = 0; resources->prefixes != NULL && i <= size; i++) {
+        add_users(search, HASH_GET(resources->prefixes, name, i));
+    }
+}
+
+DEFINE_ORDER(compare_users, const char *, strcmp(*a, *b))
+
+static struct user_set finish_search(struct search *search, bool is_known)
+{
+    ARRAY_SORT(search->users.items, search->users.count, compare_users);
+    search->users.has_anyone |= !is_known || search->scope->entry_count >= GRANTS_MAX;
+    return search->users;
+}
+
+/* A monitoring user may read every group, while the group's application is a super user without
+ * ACLs. A right to all groups therefore does not show whose group this is. */
+struct user_set write_scope_find_readers(const struct write_scope *scope, const char *group,
+                                         struct arena *arena)
+{
+    struct search search = {.scope = scope, .arena = arena};
+    add_named_users(&search, &scope->groups, group);
+    bool has_owner = search.has_grant;
+    add_users(&search, HASH_GET(scope->groups.literals, "*", 1));
+    return finish_search(&search, has_owner);
+}
+
+/* With allow.everyone.if.no.acl.found, anyone may write a topic that has no ACL. */
+struct user_set write_scope_find_writers(const struct write_scope *scope, const char *topic,
+                                         struct arena *arena)
+{
+    struct search search = {.scope = scope, .arena = arena};
+    add_named_users(&search, &scope->topics, topic);
+    add_users(&search, HASH_GET(scope->topics.literals, "*", 1));
+    return finish_search(&search, search.has_acl);
+}
+
+bool write_scope_may_write(const struct user_set *readers, const struct user_set *writers)
+{
+    return readers->has_anyone || writers->has_anyone ||
+           ARRAY_ANY(reader, readers->items, readers->count,
+                     ARRAY_SEARCH(reader, writers->items, writers->count, compare_users) != NULL);
+}

@@ -1,0 +1,113 @@
+#include "console/features/mirror/mirrors.h"
+
+#include "common/wire/mirror.h"
+#include "console/core/snapshot/broker_status.h"
+#include "console/core/snapshot/mirrors.h"
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    const struct model_topic *t = row->item;
+    int64_t percent = mirrors_first_copy_percent(t);
+    if (!str_equal(c->text, mirror_status_name(t->mirror->status))) {
+        return; /* The summary is out of date. */
+    }
+    c->style = mirrors_has_problem(t)                           ? STYLE_WARNING
+               : mirrors_has_status(t, MIRROR_STATUS_FOLLOWING) ? STYLE_GOOD
+                                                                : STYLE_NORMAL;
+    if (mirrors_has_problem(t) && t->mirror->status_partitions < t->partition_count) {
+        text_add(c->text, " (%d of %d)", (int)t->mirror->status_partitions, t->partition_count);
+    } else if (mirrors_has_status(t, MIRROR_STATUS_FIRST_COPY) && model_known(percent)) {
+        text_add(c->text, " (%d%%)", (int)percent);
+    }
+}
+
+static void message_value(const struct row *row, struct cell *c)
+{
+    const struct topic_mirror *mirror = ((const struct model_topic *)row->item)->mirror;
+    bool names_partition =
+        (mirror->status >= MIRROR_STATUS_RETRYING || mirror->text_partition > 0) &&
+        mirror->status != MIRROR_STATUS_INCOMPLETE && /* That text names its subject. */
+        !starts_with(text_or(mirror->text, ""), MIRROR_REPORT_ELSEWHERE);
+    cell_text(c, mirror->text == NULL ? ""
+                 : names_partition
+                     ? TEXT_FORMAT("partition %d: %s", (int)mirror->text_partition, mirror->text)
+                     : mirror->text);
+}
+
+static const struct column columns[] = {
+    {FIELD(mirror, "topic"), 16, 0, TEXT_NAME, 0},
+    {FIELD(mirror, "source_cluster_id"), 8, 0, TEXT_LEFT, 3},
+    {FIELD(mirror, "state"), 10, 0, TEXT_LEFT, 0, state_value},
+    {FIELD(mirror, "lag_records"), 7, 0, TEXT_RIGHT, 0},
+    {FIELD(mirror, "lag_ms"), 8, 0, TEXT_RIGHT, 0},
+    {FIELD(mirror, "report_age_ms"), 11, 0, TEXT_RIGHT, 2},
+    {FIELD(mirror, "message"), 12, 120, TEXT_LEFT, 1, message_value},
+};
+
+const struct view_section section_mirrors = {"mirrors", OBJECT_TOPIC, VIEW_COLUMNS(columns),
+                                             .fields = &mirror_fields,
+                                             .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS};
+
+bool mirrors_are_listed(const struct view *v)
+{
+    return v->scope.section == &section_mirrors || mirror_is_reason(v->scope.reason);
+}
+
+void mirrors_add_head(const struct view *v, struct view_head *out)
+{
+    const struct model *m = v->model;
+    if (!mirrors_are_listed(v) || m->loading) {
+        return;
+    }
+    if (model_has_only_kafka_apis(m)) {
+        view_head_text(out, STYLE_WARNING, "the states of mirrors need Barnabas's own APIs");
+    } else if (!mirrors_are_current(m)) {
+        view_head_text(out, STYLE_WARNING,
+                       "the states of mirrors are unknown: the coordinator of the group "
+                       "barnabas-mirror has not reported them; see: barnabas cluster check");
+    } else if (m->omitted_mirror_count > 0) {
+        HEAD_LINE(out, STYLE_WARNING, "the broker has omitted %s further mirror topics",
+                  TEXT_COUNT(m->omitted_mirror_count));
+    }
+}
+
+int mirrors_exit_status(const struct view *v)
+{
+    bool is_complete = mirrors_are_current(v->model) && v->model->omitted_mirror_count == 0;
+    return mirrors_are_listed(v) && !is_complete ? 3 : 0;
+}
+
+static struct cell fill_cell(const struct model *m, const struct model_topic *t, const char *key)
+{
+    const struct column *found =
+        ARRAY_FIND(c, columns, ARRAY_LENGTH(columns), str_equal(c->key, key));
+    ASSERT(found != NULL);
+    struct column column = column_bind(*found);
+    struct cell cell = {0};
+    column_fill(&column, m, &(struct row){.item = t}, &cell);
+    cell_group_digits(&cell);
+    return cell;
+}
+
+void mirrors_describe_topic(const struct model *m, const struct model_topic *t,
+                            struct view_head *out)
+{
+    if (t == NULL || t->mirror == NULL) {
+        return;
+    }
+    char *line = view_head_line(out, mirrors_has_problem(t) ? STYLE_WARNING : STYLE_NORMAL);
+    text_add(line, "mirror of cluster %s: %s", t->mirror->source_cluster_id,
+             fill_cell(m, t, "state").text);
+    if (model_known(mirrors_lag_records(m, t).number)) {
+        text_add(line, ", lag %s record%s", fill_cell(m, t, "lag_records").text,
+                 text_plural(t->mirror->lag_records));
+    }
+    if (model_known(mirrors_lag_ms(m, t).number)) {
+        text_add(line, ", time lag %s", fill_cell(m, t, "lag_ms").text);
+    }
+    if (mirrors_has_status(t, MIRROR_STATUS_SILENT)) {
+        text_add(line, ", no report for %s", fill_cell(m, t, "report_age_ms").text);
+    }
+    view_head_text(out, mirrors_has_problem(t) ? STYLE_WARNING : STYLE_NOTICE,
+                   fill_cell(m, t, "message").text);
+}

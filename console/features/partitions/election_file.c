@@ -1,0 +1,29 @@
+/* Preferred and unclean elections for the partitions in a file of kafka-leader-election.sh. */
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/json_file.h"
+#include "console/features/kinds.h"
+
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    return json_file_read(spec->args[0] + 1, JSON_FILE_ELECTION, &spec->arena, spec->data, text);
+}
+
+/* The file's partitions become the marks of an ordinary election. */
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+{
+    const struct json_file *f = spec->data;
+    spec->marks_path = f->path;
+    spec->marks = arena_array(&spec->arena, (size_t)f->count + 1, sizeof *spec->marks);
+    FOR_EACH(e, f->entries, f->count) {
+        spec->marks[spec->mark_count++] = (struct action_mark){e->topic, e->partition};
+    }
+    action_spec_set_kind(spec, spec->ops == &action_unclean_file ? &action_unclean : &action_elect);
+    return json_file_check(f, m, text) ? ERR_NONE : ERR_NOT_FOUND;
+}
+
+const struct action_ops action_elect_file = {.data_size = sizeof(struct json_file),
+                                             .parse = parse,
+                                             .resolve = resolve,
+                                             .needs.broken_links = true};
+const struct action_ops action_unclean_file = {
+    .data_size = sizeof(struct json_file), .parse = parse, .resolve = resolve};

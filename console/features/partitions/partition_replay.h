@@ -1,0 +1,19 @@
+/* Undo and resume for the kinds that change the replicas or leaders of partitions. */
+#pragma once
+
+#include "console/core/engine/action_ops.h"
+
+/* The `undo` and `resume` operation of these kinds. */
+enum err partition_replay_begin(struct action_spec *spec, struct err_text *text);
+/* Their `plan` operation. It ignores the rows of spec->entry that are not partitions. */
+bool partition_replay_plan(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m, struct err_text *text);
+
+/* The operations of every kind that sends AlterPartitionReassignments. */
+#define PARTITION_REQUEST_OPS                                                                      \
+    .needs.broken_links = true, ACTION_READS_REASSIGNMENTS, .api = "AlterPartitionReassignments",  \
+    .unknown = "The last request may have succeeded and will not be retried. Resuming is safe: "   \
+               "completed partitions are skipped.",                                                \
+    .advice = action_reassign_advice
+#define PARTITION_REPLAY_OPS                                                                       \
+    PARTITION_REQUEST_OPS, .undo = partition_replay_begin, .resume = partition_replay_begin

@@ -1,0 +1,470 @@
+/* Happy path: log in -> ask each node which files it uses -> set the administrator's password.
+ *
+ * Failure modes: if the administrator cannot log in, as after a leak, the recovery login is used. A
+ * node that does not respond has not finished, because it could return with any earlier files. */
+#include "console/features/provision/cluster_rotation.h"
+
+#include "common/base/guides.h"
+#include "common/sasl/scram.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/alter_user_scram_credentials.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "common/wire/messages/describe_configs.h"
+#include "common/wire/messages/describe_delegation_token.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/statistics.h"
+#include "console/base/advice.h"
+#include "console/base/clock.h"
+#include "console/client/admin_client.h"
+#include "console/client/config/connection_options.h"
+#include "console/core/poller/responses/numbers.h"
+#include "console/core/poller/session.h"
+#include "console/core/snapshot/model.h"
+
+/* `barnabasd setup` returns before the node has reloaded its files. */
+enum { REQUEST_TIMEOUT_MS = 20000, RELOAD_WAIT_MS = 3000, RETRY_MS = 250 };
+enum { REPORT_INTERVAL_MS = 30000 };
+enum { SOURCE_DYNAMIC_BROKER = 2 };
+
+struct rotation {
+    struct cluster_dir *dir;
+    const struct cluster_layout *layout; /* whose files the nodes must use */
+    int64_t deadline_ms;                 /* of the wait for that */
+    int64_t report_ms;                   /* when to print next what the wait is for */
+    struct session session;
+    bool has_logged_in;
+    bool has_other_copy; /* A node has files that this directory has not written. */
+    const char *problem; /* of the last request, or NULL */
+};
+
+#define SET_PROBLEM(r, ...) ((r)->problem = arena_printf(&(r)->dir->arena, __VA_ARGS__))
+
+static bool leaves_stage(const struct rotation *r)
+{
+    return r->layout == &r->dir->before;
+}
+
+static void on_cluster(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_cluster_response *response = result->response;
+    const struct cluster_layout *layout = r->layout;
+    r->has_logged_in = response != NULL;
+    if (response == NULL) {
+        SET_PROBLEM(r, "cannot ask the nodes for their files: %s", result->error_message);
+        return;
+    }
+    FOR_EACH_ITEM(broker, response->brokers) {
+        if (leaves_stage(r) &&
+            !ARRAY_ANY(node, layout->nodes, layout->node_count, node->id == broker->broker_id)) {
+            SET_PROBLEM(r,
+                        "broker %d runs, but is not in cluster.json, so it would be locked out: "
+                        "retire it first",
+                        broker->broker_id);
+        }
+    }
+}
+
+static const char *describe_old_files(const struct rotation *r,
+                                      const struct describe_statistics_response_broker *node)
+{
+    bool needs_restart =
+        ARRAY_ANY(name, node->restart_settings.items, MAX(node->restart_settings.count, 0),
+                  wire_str_is(*name, "credentials.version"));
+    return r->layout->is_on_kubernetes ? "does not use its current files: apply the Secret, "
+                                         "upgrade the Helm release, and wait for the rollout"
+           : needs_restart ? "has not applied its new settings: send it SIGHUP, or run `barnabas "
+                             "cluster restart` if `barnabasd setup` said that it needs a restart"
+                           : "does not use its current files: run `barnabasd setup` with "
+                             "them, or reload it and read its log";
+}
+
+static void on_statistics(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_statistics_response *response = result->response;
+    if (response == NULL || response->broker == NULL) {
+        SET_PROBLEM(
+            r,
+            "does not report its files (%s): set it up and start it, or replace or remove its host",
+            response == NULL ? result->error_message : kafka_error_name(response->error_code));
+        return;
+    }
+    LOCAL_ARENA(arena);
+    struct wire_bytes numbers = response->broker->numbers;
+    struct credentials_summary wanted = cluster_layout_summarize(r->layout, &arena);
+    struct credentials_summary used = numbers_read_credentials(numbers, &arena);
+    double crl_number = numbers_find(numbers, NUMBERS_CRL_NUMBER);
+    if (credentials_summary_conflicts(&wanted, &used) ||
+        crl_number > r->layout->credentials.crl_number) {
+        r->has_other_copy = true;
+        r->problem = "uses files from another copy of the cluster's directory";
+    } else if (crl_number != r->layout->credentials.crl_number ||
+               numbers_find(numbers, NUMBERS_CREDENTIALS_VERSION) != wanted.version) {
+        r->problem = describe_old_files(r, response->broker);
+    }
+}
+
+static void on_password(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct alter_user_scram_credentials_response *response = result->response;
+    enum kafka_error error = response != NULL && response->results.count == 1
+                                 ? response->results.items->error_code
+                                 : KAFKA_UNKNOWN_SERVER_ERROR;
+    if (error != KAFKA_NONE) {
+        SET_PROBLEM(r, "cannot set the password of " LAYOUT_ADMIN_USER " (%s): repeat the command",
+                    response == NULL ? result->error_message : kafka_error_name(error));
+    }
+}
+
+/* Returns false, with r->problem, if the request has failed. */
+static bool call(struct rotation *r, struct cluster_target to, int16_t api, void *body,
+                 void (*done)(void *ctx, const struct client_result *result))
+{
+    r->problem = NULL;
+    session_call(&r->session, to, client_request_of(api, body, REQUEST_TIMEOUT_MS, done, r));
+    return r->problem == NULL;
+}
+
+/* Pauses before another attempt, or returns false if there is to be none. */
+static bool keep_waiting(struct rotation *r, const char *subject)
+{
+    if (r->has_other_copy || clock_ms() >= r->deadline_ms) {
+        return false;
+    }
+    if (!leaves_stage(r) && clock_ms() >= r->report_ms) {
+        PRINT_ERROR("waiting: %s%s", subject, TEXT_SAFE(r->problem));
+        r->report_ms = clock_ms() + REPORT_INTERVAL_MS;
+    }
+    uv_sleep(RETRY_MS);
+    return true;
+}
+
+static bool check_nodes(struct rotation *r)
+{
+    const struct cluster_layout *layout = r->layout;
+    struct describe_statistics_request body = {.sections = STATISTICS_BROKER};
+    int late_count = 0;
+    r->deadline_ms = MAX(r->deadline_ms, clock_ms() + RELOAD_WAIT_MS);
+    FOR_EACH(node, layout->nodes, layout->node_count) {
+        const char *subject = arena_printf(&r->dir->arena, "%s (node %d) ", node->host, node->id);
+        while (!call(r, cluster_node(node->id), WIRE_DESCRIBE_STATISTICS, &body, on_statistics) &&
+               keep_waiting(r, subject)) {
+        }
+        if (r->problem != NULL) {
+            PRINT_ERROR("%s%s", subject, TEXT_SAFE(r->problem));
+            late_count++;
+        }
+    }
+    if (r->has_other_copy) {
+        r->problem = "the nodes follow another copy of the cluster's directory: continue with that "
+                     "one; see " GUIDE_TWO_COPIES;
+    } else if (layout->credentials.stage == ROTATION_NONE) {
+        SET_PROBLEM(r, "%d of %zu nodes %s not loaded the current files", late_count,
+                    layout->node_count, late_count == 1 ? "has" : "have");
+    } else {
+        SET_PROBLEM(r, "%d of %zu nodes %s not finished stage %d of the rotation", late_count,
+                    layout->node_count, late_count == 1 ? "has" : "have",
+                    (int)layout->credentials.stage);
+    }
+    return late_count == 0;
+}
+
+static bool set_password(struct rotation *r, enum sasl_mechanism mechanism)
+{
+    /* The prefix ends the sessions of any other password. The salt is the same in every stage, so
+     * that setting the new password again leaves the credential, and its sessions, as they are. */
+    const char *salt_text =
+        arena_printf(&r->dir->arena, SCRAM_ROTATION_SALT_PREFIX "%s", r->dir->before.cluster_id);
+    struct slice salt = {.data = (const uint8_t *)salt_text, .size = strlen(salt_text)};
+    uint8_t salted[SCRAM_KEY_BYTES];
+    scram_salt_password(mechanism, r->dir->after.credentials.passwords[PASSWORD_ADMIN].current,
+                        salt, SCRAM_MIN_ITERATIONS, salted);
+    struct alter_user_scram_credentials_request_upsertion user = {
+        .name = wire_str(LAYOUT_ADMIN_USER),
+        .mechanism = (int8_t)mechanism,
+        .iterations = SCRAM_MIN_ITERATIONS,
+        .salt = {salt.data, (int32_t)salt.size},
+        .salted_password = {salted, (int32_t)scram_key_size(mechanism)}};
+    struct alter_user_scram_credentials_request body = {.upsertions = {&user, 1}};
+    return call(r, cluster_any(), WIRE_ALTER_USER_SCRAM_CREDENTIALS, &body, on_password);
+}
+
+static bool is_super_user(struct wire_str name)
+{
+    return wire_str_is(name, LAYOUT_ADMIN_USER) || wire_str_is(name, LAYOUT_NODE_USER);
+}
+
+static void on_tokens(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_delegation_token_response *response = result->response;
+    if (response == NULL) {
+        SET_PROBLEM(r, "cannot list the delegation tokens (%s): repeat the command",
+                    result->error_message);
+    } else if (ARRAY_ANY(token, response->tokens.items, MAX(response->tokens.count, 0),
+                         is_super_user(token->principal_name) ||
+                             is_super_user(token->token_requester_principal_name))) {
+        bytes_printf(&r->dir->warnings, "a super user owns or has created delegation tokens, which "
+                                        "a rotation does not end: review `barnabas token list`\n");
+    }
+}
+
+static void on_configs(void *ctx, const struct client_result *result)
+{
+    struct rotation *r = ctx;
+    const struct describe_configs_response *response = result->response;
+    if (response == NULL || response->results.count != 1 ||
+        response->results.items->error_code != KAFKA_NONE) {
+        r->problem = "cannot read the settings of a broker: run `barnabas cluster check`, and "
+                     "repeat the command";
+        return;
+    }
+    struct wire_str broker = response->results.items->resource_name;
+    FOR_EACH_ITEM(config, response->results.items->configs) {
+        const char *name =
+            arena_printf(&r->dir->arena, "%.*s", config->name.size, config->name.data);
+        if (config->config_source == SOURCE_DYNAMIC_BROKER && ends_with(name, "sasl.jaas.config")) {
+            bytes_printf(&r->dir->warnings,
+                         "broker %.*s has the dynamic setting %s, whose passwords a rotation does "
+                         "not replace: delete it unless it is yours\n",
+                         broker.size, broker.data, TEXT_SAFE(name));
+        }
+    }
+}
+
+/* The holder of an old credential can have stored a super user's login that `user list` omits. */
+static bool warn_of_stored_logins(struct rotation *r)
+{
+    FOR_EACH(node, r->dir->before.nodes, r->dir->before.node_count) {
+        struct describe_configs_request_resource resource = {
+            .resource_type = CONFIG_RESOURCE_BROKER,
+            .resource_name = wire_str(arena_printf(&r->dir->arena, "%d", node->id)),
+            .configuration_keys.count = -1};
+        struct describe_configs_request body = {.resources = {&resource, 1}};
+        if (node->is_broker &&
+            !call(r, cluster_node(node->id), WIRE_DESCRIBE_CONFIGS, &body, on_configs)) {
+            return false;
+        }
+    }
+    struct describe_delegation_token_request body = {.owners.count = -1};
+    return call(r, cluster_any(), WIRE_DESCRIBE_DELEGATION_TOKEN, &body, on_tokens);
+}
+
+static bool leave_stage(struct rotation *r)
+{
+    const struct credentials *before = &r->dir->before.credentials;
+    const struct credentials *after = &r->dir->after.credentials;
+    if (after->stage == ROTATION_NONE && before->kinds != ROTATE_METRICS &&
+        !warn_of_stored_logins(r)) {
+        return false;
+    }
+    /* The later stages set both credentials, which the holder of an old one may have changed. */
+    return !(before->kinds & ROTATE_ADMIN) ||
+           (set_password(r, after->admin_mechanism) &&
+            (after->stage == ROTATION_USE_NEW ||
+             set_password(r, credentials_other_mechanism(after))));
+}
+
+static bool visit_nodes(struct rotation *r)
+{
+    WIRE_MESSAGE(describe_cluster_request, body);
+    return call(r, cluster_any(), WIRE_DESCRIBE_CLUSTER, &body, on_cluster) && check_nodes(r) &&
+           (!leaves_stage(r) || leave_stage(r));
+}
+
+/* Connects with a client file of the directory, through the context's proxy and address map. */
+static enum err visit_nodes_as(struct rotation *r, const struct file_context *named,
+                               const char *file, struct err_text *text)
+{
+    struct arena *arena = &r->dir->arena;
+    bool is_admin = strcmp(file, CLUSTER_DIR_ADMIN_FILE) == 0;
+    struct target target = {
+        .context = named->exists ? named->name : NULL,
+        .bootstrap = named->exists
+                         ? NULL
+                         : cluster_layout_addresses(
+                               r->layout, is_admin ? LAYOUT_CLIENTS : LAYOUT_BROKERS, arena),
+        .set = {{"command-config", "command.config",
+                 arena_printf(arena, "%s/%s", r->dir->path, file)}},
+        .set_count = 1};
+    struct context context;
+    session_open(&r->session, NULL, NULL);
+    enum err e = context_apply(&target, &context, text);
+    e = e == ERR_NONE ? connection_options_new(context.settings, &target.connection, text) : e;
+    e = e == ERR_NONE ? session_connect(&r->session, &target, text) : e;
+    if (e == ERR_NONE && target.read_only) {
+        admin_client_set_read_only(r->session.client);
+    }
+    if (e == ERR_NONE && !visit_nodes(r)) {
+        e = ERR_FAIL(text, r->has_other_copy ? ERR_STALE : ERR_BUSY, "%s", r->problem);
+    }
+    session_close(&r->session);
+    connection_options_free(target.connection);
+    context_free(&context);
+    return e;
+}
+
+static enum err log_in_and_visit_nodes(struct rotation *r, const struct file_context *context,
+                                       struct err_text *text)
+{
+    /* After a recovery, the cluster does not have the password of the administrator's file yet. */
+    const struct credentials *c = &r->layout->credentials;
+    if (!credentials_are_recovered(c) || c->stage != ROTATION_ACCEPT_BOTH) {
+        enum err e = visit_nodes_as(r, context, CLUSTER_DIR_ADMIN_FILE, text);
+        if (r->has_logged_in) {
+            return e;
+        }
+        if (leaves_stage(r)) {
+            PRINT_ERROR("warning: %s; trying " CLUSTER_DIR_RECOVERY_FILE, TEXT_SAFE(text->text));
+        }
+    }
+    return visit_nodes_as(r, context, CLUSTER_DIR_RECOVERY_FILE, text);
+}
+
+bool cluster_rotation_awaits_clients(const struct cluster_layout *layout)
+{
+    return layout->has_own_ca && (layout->credentials.kinds & ROTATE_CA) &&
+           layout->credentials.stage == ROTATION_ACCEPT_BOTH;
+}
+
+enum err cluster_rotation_admit(struct cluster_dir *dir, const struct file_context *context,
+                                bool are_clients_ready, struct err_text *text)
+{
+    enum rotation_stage stage = dir->before.credentials.stage;
+    if (stage == ROTATION_NONE || stage == dir->after.credentials.stage) {
+        return ERR_NONE;
+    }
+    if (cluster_rotation_awaits_clients(&dir->before) && !are_clients_ready) {
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "from stage 2, a client cannot connect unless it trusts both CAs of "
+            "%.200s/ca.pem: set up every host, update the clients, and add --confirm clients",
+            dir->path);
+    }
+    struct rotation r = {.dir = dir, .layout = &dir->before};
+    return log_in_and_visit_nodes(&r, context, text);
+}
+
+enum err cluster_rotation_await(struct cluster_dir *dir, const struct file_context *context,
+                                int64_t timeout_ms, struct err_text *text)
+{
+    struct rotation r = {.dir = dir,
+                         .layout = &dir->after,
+                         .deadline_ms = clock_ms() + timeout_ms,
+                         .report_ms = clock_ms() + RELOAD_WAIT_MS};
+    enum err e = ERR_NONE;
+    do {
+        e = log_in_and_visit_nodes(&r, context, text);
+    } while (e == ERR_BUSY && !r.has_logged_in && r.problem != NULL && keep_waiting(&r, ""));
+    return e;
+}
+
+const char *cluster_rotation_describe(enum rotation_stage stage)
+{
+    static const char *const effects[] = {[ROTATION_ACCEPT_BOTH] =
+                                              "accept both the old and the new credentials",
+                                          [ROTATION_USE_NEW] = "use the new credentials",
+                                          [ROTATION_DROP_OLD] = "refuse the old credentials"};
+    ASSERT(stage != ROTATION_NONE);
+    return effects[stage];
+}
+
+static void print_completion(const struct options *o, const struct cluster_layout *before)
+{
+    int kinds = before->credentials.kinds;
+    puts("\nThe rotation is complete: no node accepts the old credentials. The same command would "
+         "now start another one.\n  # Back up the directory, and delete its other copies.");
+    if (o->restart.command != NULL && (kinds & ROTATE_METRICS)) {
+        puts("  # Give Prometheus its new " CLUSTER_DIR_SCRAPE_FILE
+             "; its scrapes fail until then.");
+    }
+    if (o->restart.command != NULL && (kinds & ROTATE_ADMIN)) {
+        puts("  # Replace any copies of the administrator's files.");
+    }
+    if (o->restart.command != NULL && before->has_own_ca && (kinds & ROTATE_CA)) {
+        puts("  # Give the clients ca.pem again, so that they stop trusting the old CA.");
+    }
+}
+
+void cluster_rotation_print(const struct options *o, const struct cluster_dir *dir)
+{
+    const struct credentials *c = &dir->after.credentials;
+    if (c->stage == ROTATION_NONE) {
+        if (dir->before.credentials.stage != ROTATION_NONE) {
+            print_completion(o, &dir->before);
+        }
+        return;
+    }
+    printf("\n%s, stage %d of 3: %s. When every host is set up:\n",
+           dir->before.credentials.stage == ROTATION_NONE ? "New rotation" : "Rotation",
+           (int)c->stage, cluster_rotation_describe(c->stage));
+    bool needs_restart = !dir->before.credentials.requires_certificates &&
+                         (c->stage != ROTATION_USE_NEW || !dir->after.has_own_ca);
+    if (needs_restart) {
+        puts("  # Restart the nodes with `barnabas cluster restart`.");
+    }
+    if (dir->after.has_own_ca && (c->kinds & ROTATE_CA) && c->stage != ROTATION_USE_NEW) {
+        puts("  # Give ca.pem to every client and to Prometheus. `user provision NAME` updates a "
+             "user's files.");
+    }
+    if (c->stage == ROTATION_USE_NEW && (c->kinds & (ROTATE_ADMIN | ROTATE_METRICS))) {
+        puts("  # Replace any copies of the administrator's files and of those for Prometheus.");
+    }
+    LOCAL_ARENA(arena);
+    LOCAL_BYTES(path);
+    advice_quote(&path, o->out_dir);
+    printf("  barnabas cluster init --rotate %s%s --out %.*s\n", credentials_name_kinds(c, &arena),
+           cluster_rotation_awaits_clients(&dir->after) ? " --confirm clients" : "", (int)path.size,
+           (const char *)path.data);
+    if (!dir->after.is_on_kubernetes && c->requires_certificates && c->stage != ROTATION_DROP_OLD) {
+        puts("With --exec, that command also sets up the hosts, and runs the remaining stages.");
+    }
+}
+
+struct removal {
+    int32_t id;
+    const char *host;
+    char *message;
+};
+
+static void on_retired(void *ctx, const struct client_result *result)
+{
+    const struct removal *removal = ctx;
+    const struct describe_statistics_response *response = result->response;
+    if (response == NULL || response->broker == NULL ||
+        numbers_find(response->broker->numbers, NUMBERS_CREDENTIALS_VERSION) <= 0) {
+        return; /* The node is not from `cluster init`. */
+    }
+    LOCAL_ARENA(arena);
+    struct credentials_summary summary =
+        numbers_read_credentials(response->broker->numbers, &arena);
+    const struct credentials_host *listed =
+        ARRAY_FIND(host, summary.hosts, summary.host_count, host->node_id == removal->id);
+    if (listed != NULL || removal->id >= summary.next_node_id) {
+        const char *host =
+            ADVICE_NAME(listed != NULL ? listed->name : text_or(removal->host, "HOST"));
+        text_add(removal->message, " Its files still log in as a super user");
+        advice_add(removal->message,
+                   ", until you set up the other hosts after: barnabas cluster init --remove-host "
+                   "%s --confirm %s --out DIR",
+                   host, host);
+    }
+}
+
+void cluster_rotation_advise_removal(const struct target *target, int32_t id, const char *host,
+                                     char message[TEXT_MAX])
+{
+    struct removal removal = {id, host, message};
+    struct describe_statistics_request body = {.sections = STATISTICS_BROKER};
+    struct session session;
+    struct err_text text;
+    session_open(&session, NULL, NULL);
+    if (!target->standard_apis && session_connect(&session, target, &text) == ERR_NONE) {
+        session_call(&session, cluster_any(),
+                     client_request_of(WIRE_DESCRIBE_STATISTICS, &body, REQUEST_TIMEOUT_MS,
+                                       on_retired, &removal));
+    }
+    session_close(&session);
+}

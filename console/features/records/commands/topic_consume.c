@@ -1,0 +1,631 @@
+#include "console/core/app/commands.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
+#include <unistd.h>
+
+#include "console/base/clock.h"
+#include "console/core/poller/session.h"
+#include "console/core/text/meter.h"
+#include "console/features/records/commands/group_position.h"
+#include "console/features/records/commands/record_output.h"
+#include "console/features/records/scan/record_list.h"
+#include "console/features/records/scan/scanner.h"
+#include "console/features/records/scan/topic_client.h"
+
+enum {
+    PROGRESS_MS = 250,
+    FLUSH_MS = 2000,
+    WARNING_MS = 10000,
+    COMMIT_MS = 5000, /* Kafka's auto.commit.interval.ms */
+    MIN_STALL_MS = 3000,
+    FOLLOW_RECORDS = 10,
+    MAX_GAP_LINES = 20
+};
+enum { TOPIC_MAX_BYTES = 249, MAX_DIFFERENCE_LINES = 5, OUTPUT_BUFFER_BYTES = 64 << 10 };
+
+/* The arguments, with each pattern replaced by its topics. */
+struct topic_names {
+    const struct options *options;
+    struct arena arena;
+    const char **items;
+    size_t count;
+    size_t capacity;
+    int status; /* The exit status if the topics could not be listed, or 0. */
+};
+
+struct compared_record {
+    int64_t offset;
+    struct record_shape shape;
+};
+
+struct consume {
+    const struct options *options;
+    struct query query;
+    struct session session;
+    struct scanner *scanner;
+    struct scan_report report;
+    struct record_output *output;
+    bool limit_reached;
+    int write_errno;
+    struct group_position group; /* All zeros without --as-group. */
+    uint64_t next_commit_ms;
+    uint64_t advanced_ms; /* When the scan last read an offset, or else began. */
+    uint64_t next_notice_ms;
+    uint64_t next_flush_ms;
+    int progress_cells; /* The width of the progress line that is on the terminal. */
+    char warned[TEXT_MAX];
+    /* The first records, as many as a page of the messages view, if record_census_applies(). */
+    struct record_census census;
+    struct compared_record *compared;
+    size_t compared_count;
+    size_t compared_capacity;
+};
+
+void topic_print_notice(const char *text)
+{
+    if (text[0] != '\0') {
+        PRINT_ERROR("%s", TEXT_SAFE(text));
+    }
+}
+
+/* Decides whether `name`, such as orders-0, means a partition of `topic`. An existing topic with
+ * the whole name takes precedence. */
+static bool names_partition(const struct options *o, const char *name, const char *topic)
+{
+    if (name[strlen(topic)] != '-' || strlen(name) > TOPIC_MAX_BYTES) {
+        return true;
+    }
+    return o->records.partition == NULL && !o->target.auto_creates &&
+           topic_client_look_up(&o->target, name, o->timeout_ms) == ERR_NOT_FOUND &&
+           topic_client_look_up(&o->target, topic, o->timeout_ms) == ERR_NONE;
+}
+
+bool topic_parse_operand(const struct options *o, struct query *q, struct err_text *error)
+{
+    char topic[TEXT_MAX];
+    int32_t partition = ANY_PARTITION;
+    const char *name = o->words[0];
+    bool split = text_parse_partition(name, topic, sizeof topic, &partition) &&
+                 names_partition(o, name, topic);
+    query_init(q, split ? topic : name, split ? partition : ANY_PARTITION);
+    err_set(error, "the partition is given twice");
+    return o->records.partition == NULL ||
+           (!split && query_set(q, "partition", o->records.partition, 0, error));
+}
+
+static bool build_query(const struct options *o, struct query *q, struct err_text *error)
+{
+    const struct record_options *r = &o->records;
+    bool valid = topic_parse_operand(o, q, error);
+    if (!valid || (r->jq != NULL && !query_set(q, "jq", r->jq, 0, error))) {
+        return false;
+    }
+    if (r->tail) {
+        err_set(error, "%.100s: expected " POSITION_USAGE, o->words[1]);
+        return position_parse_browsing(o->words[1], clock_ms(), &q->from);
+    }
+    if (r->follow && r->to != NULL) {
+        return ERR_FAIL(error, false, "--follow cannot be combined with --to");
+    }
+    q->follow = r->follow;
+    q->skips_decoding = r->no_decode;
+    q->from = r->follow ? (struct position){POSITION_BEFORE_END, FOLLOW_RECORDS} : q->from;
+    return valid && topic_consume_add_conditions(r, q, error);
+}
+
+bool topic_consume_add_conditions(const struct record_options *r, struct query *q,
+                                  struct err_text *error)
+{
+    bool valid = true;
+    const char *const values[][2] = {
+        {"from", r->from}, {"to", r->to}, {"key", r->key}, {"value", r->value}};
+    for (size_t i = 0; valid && i < sizeof values / sizeof *values; i++) {
+        valid = values[i][1] == NULL || query_set(q, values[i][0], values[i][1], clock_ms(), error);
+    }
+    for (int i = 0; valid && i < r->header_count; i++) {
+        valid = query_set(q, "header", r->headers[i], 0, error);
+    }
+    for (int i = 0; valid && i < r->text_count; i++) {
+        valid = query_set(q, "text", r->texts[i], 0, error);
+    }
+    return valid;
+}
+
+static void erase_progress(struct consume *c)
+{
+    if (c->progress_cells > 0) {
+        fprintf(stderr, "\r%*s\r", c->progress_cells, "");
+        c->progress_cells = 0;
+    }
+}
+
+static void stop(struct consume *c)
+{
+    scanner_set_paused(c->scanner, true);
+    session_stop(&c->session);
+}
+
+/* "topic tail TOPIC -5" promises five rows. */
+static bool shows_markers(const struct options *o)
+{
+    return o->records.tail && o->records.jq == NULL && o->words[1][0] != '-';
+}
+
+static void on_record(void *ctx, const struct message *m)
+{
+    struct consume *c = ctx;
+    if (m->is_marker && !shows_markers(c->options)) {
+        return;
+    }
+    erase_progress(c);
+    record_output_print(c->output, m);
+    if (record_census_applies(&c->query) && c->compared_count < RECORD_LIST_MAX_RECORDS) {
+        struct compared_record record = {m->offset, record_census_classify(m)};
+        *MEM_PUSH(c->compared, c->compared_count, c->compared_capacity) = record;
+        record_census_add(&c->census, record.shape);
+    }
+    c->limit_reached = c->output->count == c->options->records.limit;
+    c->write_errno = ferror(stdout) ? errno : 0;
+    if (c->limit_reached || c->write_errno != 0) {
+        stop(c);
+    }
+}
+
+static const char *first_problem(const struct scan_report *report)
+{
+    const char *problem = report->problem;
+    for (int kind = 0; problem[0] == '\0' && kind < SCAN_WARNING_COUNT; kind++) {
+        problem = report->warnings[kind];
+    }
+    return problem;
+}
+
+/* A scan that has yet to catch up gets more time, so that a short --idle-timeout does not end it
+ * while it connects. */
+static bool is_idle(const struct consume *c)
+{
+    int64_t limit_ms = c->options->records.idle_timeout_ms;
+    return limit_ms > 0 && (int64_t)(uv_now(&c->session.loop) - c->advanced_ms) >=
+                               MAX(limit_ms, c->report.caught_up ? 0 : MIN_STALL_MS);
+}
+
+static bool has_commit_failed(const struct consume *c)
+{
+    return c->group.error.text[0] != '\0';
+}
+
+/* Standard output must have been flushed. If that failed, the group is to read the records again.
+ */
+static void commit(struct consume *c)
+{
+    if (c->options->records.group != NULL && c->write_errno == 0 && !has_commit_failed(c)) {
+        (void)group_position_commit(&c->group, c->scanner, c->report.partitions);
+        uv_update_time(&c->session.loop);
+    }
+    c->next_commit_ms = uv_now(&c->session.loop) + COMMIT_MS;
+}
+
+/* Returns true if the scan is to end. */
+static bool flush_output(struct consume *c)
+{
+    /* Rows that are printed together are aligned, so a short read prints them only at its end. */
+    bool is_due = c->query.follow || uv_now(&c->session.loop) >= c->next_flush_ms;
+    if (c->output->held_cells.size > 0 && is_due) {
+        c->next_flush_ms = uv_now(&c->session.loop) + FLUSH_MS;
+        erase_progress(c);
+        record_output_flush(c->output);
+    }
+    c->write_errno = fflush(stdout) != 0 ? errno : c->write_errno;
+    if (c->output->held_cells.size == 0 && uv_now(&c->session.loop) >= c->next_commit_ms) {
+        commit(c);
+    }
+    return c->write_errno != 0 || has_commit_failed(c);
+}
+
+static void on_progress(void *ctx, const struct scan_report *report)
+{
+    struct consume *c = ctx;
+    char meter[TEXT_MAX];
+    if (report->offsets_read != c->report.offsets_read) {
+        c->advanced_ms = uv_now(&c->session.loop);
+    }
+    c->report = *report;
+    if (flush_output(c) || report->finished || is_idle(c)) {
+        stop(c);
+    } else if (uv_now(&c->session.loop) < c->next_notice_ms) {
+        return;
+    } else if (c->query.follow) {
+        const char *problem = first_problem(report);
+        if (strcmp(problem, c->warned) != 0) {
+            topic_print_notice(problem[0] == '\0' ? "all partitions are being read again"
+                                                  : problem);
+            text_format(c->warned, "%s", problem);
+            c->next_notice_ms = uv_now(&c->session.loop) + WARNING_MS;
+        }
+    } else if (report->partitions > 0 && isatty(STDERR_FILENO)) {
+        meter_with_percent(report->offsets_read, MAX(report->offsets_total, 1), 20, meter);
+        text_add(meter, "  %s read, %s found%s", TEXT_SIZE(report->counts.bytes),
+                 TEXT_COUNT(report->counts.matches),
+                 report->problem_count > 0 ? ", with errors" : "");
+        erase_progress(c);
+        fputs(meter, stderr);
+        c->progress_cells = text_cells(meter);
+        c->next_notice_ms = uv_now(&c->session.loop) + PROGRESS_MS;
+    }
+}
+
+void topic_print_gaps(const struct scanner *scanner, const struct scan_report *report)
+{
+    char text[TEXT_MAX];
+    int gaps = 0;
+    bool problem_printed = false;
+    for (int i = 0; i < report->partitions; i++) {
+        if (scanner_describe_gap(scanner, i, text) && gaps++ < MAX_GAP_LINES) {
+            problem_printed = problem_printed || strcmp(text, report->problem) == 0;
+            topic_print_notice(text);
+        }
+    }
+    if (gaps > MAX_GAP_LINES) {
+        PRINT_ERROR("%d more partitions were not read completely", gaps - MAX_GAP_LINES);
+    }
+    topic_print_notice(problem_printed ? "" : report->problem);
+}
+
+static void print_differences(const struct consume *c)
+{
+    int count = 0;
+    FOR_EACH(record, c->compared, c->compared_count) {
+        const char *difference = record_census_judge(&c->census, record->shape);
+        if (difference != NULL && count++ < MAX_DIFFERENCE_LINES) {
+            PRINT_ERROR("offset %" PRId64 " differs from its neighbours: %s", record->offset,
+                        difference);
+        }
+    }
+    if (count > MAX_DIFFERENCE_LINES) {
+        PRINT_ERROR("%d more of the first %zu records differ", count - MAX_DIFFERENCE_LINES,
+                    c->compared_count);
+    }
+}
+
+static int print_statement(const struct consume *c)
+{
+    const struct scan_report *r = &c->report;
+    char text[TEXT_MAX] = "";
+    if (c->write_errno != 0) {
+        text_add(text, "cannot write to standard output: %s", strerror(c->write_errno));
+        topic_print_notice(c->write_errno == EPIPE ? "" : text);
+        return 1;
+    }
+    bool incomplete = r->incomplete || (!r->caught_up && !c->limit_reached);
+    bool has_omitted = c->query.committed_only && r->counts.aborted + r->counts.uncommitted > 0;
+    if (c->options->records.tail && !incomplete && !has_omitted && first_problem(r)[0] == '\0') {
+        return 0;
+    }
+    if (c->output->topic != NULL) {
+        text_add(text, "%s: ", c->output->topic);
+    }
+    text_add(text, "%s: ",
+             incomplete         ? "INCOMPLETE"
+             : r->finished      ? "complete"
+             : c->limit_reached ? "stopped at --limit"
+                                : "stopped");
+    scan_report_summary(r, &c->query, text);
+    text_add(text, "; ");
+    if (c->query.partition != ANY_PARTITION) {
+        text_add(text, "partition %d only, ", (int)c->query.partition);
+    }
+    query_describe(&c->query, text);
+    topic_print_notice(text);
+    if (r->counts.aborted + r->counts.uncommitted > 0) {
+        PRINT_ERROR("%s aborted and %s uncommitted records were %s", TEXT_COUNT(r->counts.aborted),
+                    TEXT_COUNT(r->counts.uncommitted),
+                    c->query.committed_only ? "omitted" : "included");
+    }
+    for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
+        topic_print_notice(r->warnings[kind]);
+    }
+    if (incomplete) {
+        topic_print_gaps(c->scanner, r);
+    }
+    print_differences(c);
+    return incomplete ? 1 : 0;
+}
+
+static int scan(struct consume *c)
+{
+#ifdef __GLIBC__
+    /* Reuse the memory of Fetch responses, since page faults would cost more than the search. */
+    mallopt(M_MMAP_THRESHOLD, 8 << 20);
+    mallopt(M_TRIM_THRESHOLD, 24 << 20);
+#endif
+    session_catch_signal(&c->session, SIGINT);
+    session_catch_signal(&c->session, SIGTERM);
+    c->next_notice_ms = uv_now(&c->session.loop) + PROGRESS_MS;
+    c->next_flush_ms = uv_now(&c->session.loop) + FLUSH_MS;
+    c->next_commit_ms = uv_now(&c->session.loop) + COMMIT_MS;
+    c->advanced_ms = uv_now(&c->session.loop);
+    session_run(&c->session);
+    session_release_signal(&c->session, SIGINT);
+    session_release_signal(&c->session, SIGTERM);
+    erase_progress(c);
+    if (c->report.partitions == 0) {
+        topic_print_notice(c->report.problem_count > 0 ? c->report.problem
+                                                       : "interrupted: nothing was read");
+        return 3;
+    }
+    record_output_flush(c->output);
+    if (c->output->topic == NULL) {
+        record_output_finish(c->output);
+    }
+    c->write_errno = fflush(stdout) != 0 ? errno : c->write_errno;
+    commit(c);
+    int status = print_statement(c);
+    topic_print_notice(c->group.error.text);
+    return has_commit_failed(c) ? 1 : status;
+}
+
+enum err topic_tail_prepare(struct options *o, UNUSED struct err_text *text)
+{
+    o->records.tail = true;
+    return ERR_NONE;
+}
+
+/* Reads o->words[0], and returns the exit status. If `label` is not NULL, it receives the topic's
+ * name. `stops` becomes true if no other topic should be read. */
+static int consume_topic(const struct options *o, struct record_output *output, char *label,
+                         bool *stops)
+{
+    static const struct scanner_events events = {on_record, on_progress};
+    struct consume c = {.options = o, .output = output};
+    struct err_text error;
+    int status = 2;
+    session_open(&c.session, NULL, NULL);
+    bool is_valid = build_query(o, &c.query, &error);
+    bool has_marks = record_output_marks_transactions(output, o->records.jq != NULL);
+    c.query.committed_only = o->records.committed || (!has_marks && !o->records.uncommitted);
+    if (is_valid && o->records.group != NULL && !group_position_open(&c.group, o, &c.query)) {
+        error = c.group.error;
+        status = 3;
+    } else if (is_valid) {
+        uv_update_time(&c.session.loop);
+        c.scanner =
+            scanner_new(&c.session.loop, &o->target, &c.query, o->timeout_ms, &events, &c, &error);
+    }
+    if (label != NULL) {
+        text_format(label, "%s", TEXT_SAFE(c.query.topic));
+    }
+    output->source_topic = c.query.topic;
+    if (c.scanner == NULL) {
+        topic_print_notice(error.text);
+    } else {
+        status = scan(&c);
+    }
+    *stops = !c.report.finished || c.limit_reached || c.write_errno != 0;
+    scanner_free(c.scanner);
+    group_position_close(&c.group);
+    session_close(&c.session);
+    query_free(&c.query);
+    mem_free(c.compared);
+    return status;
+}
+
+static bool is_pattern(const char *word)
+{
+    return strpbrk(word, "*?[") != NULL;
+}
+
+bool topic_consume_has_several(const struct options *o)
+{
+    return !o->records.tail && (o->word_count > 1 || is_pattern(o->words[0]));
+}
+
+static const struct metadata_response_topic *find_topic(const struct metadata_response *response,
+                                                        const char *name)
+{
+    return ARRAY_FIND(t, response->topics.items, response->topics.count,
+                      t->name.size > 0 &&
+                          str_equal(TEXT_FORMAT("%.*s", (int)t->name.size, t->name.data), name));
+}
+
+static bool parse_partition(const struct metadata_response *response, const char *word,
+                            char topic[TEXT_MAX], int32_t *partition)
+{
+    return find_topic(response, word) == NULL &&
+           text_parse_partition(word, topic, TEXT_MAX, partition);
+}
+
+/* Returns true if `word` names a partition of a topic that another argument selects, or one that an
+ * earlier argument spells differently. */
+static bool is_covered(const struct options *o, const struct metadata_response *response,
+                       const char *word)
+{
+    char topic[TEXT_MAX];
+    int32_t partition;
+    if (o->records.partition != NULL || !parse_partition(response, word, topic, &partition)) {
+        return false;
+    }
+    for (int i = 0; o->words[i] != word; i++) {
+        char other[TEXT_MAX];
+        int32_t index;
+        if (parse_partition(response, o->words[i], other, &index) && index == partition &&
+            str_equal(other, topic)) {
+            return true;
+        }
+    }
+    const struct metadata_response_topic *t = find_topic(response, topic);
+    return t != NULL && partition < t->partitions.count &&
+           ARRAY_ANY(other, o->words, o->word_count,
+                     t->is_internal ? str_equal(*other, topic) : fnmatch(*other, topic, 0) == 0);
+}
+
+static void on_topics(void *ctx, const struct client_result *result)
+{
+    struct topic_names *names = ctx;
+    const struct metadata_response *response = result->response;
+    if (result->error != ERR_NONE) {
+        PRINT_ERROR("cannot list the topics: %s", TEXT_SAFE(result->error_message));
+        names->status = 3;
+        return;
+    }
+    FOR_EACH(word, names->options->words, names->options->word_count) {
+        size_t before = names->count;
+        if (is_covered(names->options, response, *word)) {
+            continue;
+        }
+        if (!is_pattern(*word)) {
+            *MEM_PUSH(names->items, names->count, names->capacity) = *word;
+            continue;
+        }
+        FOR_EACH_ITEM(t, response->topics) {
+            const char *name =
+                t->name.size > 0 ? TEXT_FORMAT("%.*s", (int)t->name.size, t->name.data) : NULL;
+            if (name != NULL && !t->is_internal && fnmatch(*word, name, 0) == 0) {
+                *MEM_PUSH(names->items, names->count, names->capacity) =
+                    arena_strdup(&names->arena, name);
+            }
+        }
+        if (names->count == before) {
+            PRINT_ERROR("no topic matches %s; see barnabas topic list", TEXT_SAFE(*word));
+            names->status = 3;
+        }
+    }
+}
+
+static void list_topics(struct topic_names *names)
+{
+    const struct options *o = names->options;
+    struct metadata_request all = {.topics = {NULL, -1}};
+    struct session session;
+    struct err_text error;
+    session_open(&session, NULL, NULL);
+    if (session_connect(&session, &o->target, &error) != ERR_NONE) {
+        topic_print_notice(error.text);
+        names->status = 2;
+    } else {
+        session_call(&session, cluster_any(),
+                     client_request_of(WIRE_METADATA, &all, o->timeout_ms, on_topics, names));
+    }
+    session_close(&session);
+    ARRAY_SORT(names->items, names->count, str_compare_elements);
+    size_t kept = 0;
+    for (size_t i = 0; i < names->count; i++) {
+        if (kept == 0 || !str_equal(names->items[kept - 1], names->items[i])) {
+            names->items[kept++] = names->items[i];
+        }
+    }
+    names->count = kept;
+}
+
+/* One topic is read at a time, so that connections and memory do not grow with their number. */
+static int consume_each(const struct topic_names *names, struct record_output *output)
+{
+    struct options one = *names->options;
+    char label[TEXT_MAX];
+    size_t started = 0;
+    size_t failed = 0;
+    output->topic = label;
+    FOR_EACH(name, names->items, names->count) {
+        output->topic_cells = MAX(output->topic_cells, (int)strlen(*name));
+    }
+    for (bool stops = false; started < names->count && !stops; started++) {
+        one.words[0] = names->items[started];
+        int status = consume_topic(&one, output, label, &stops);
+        if (status == 2 && started == 0) {
+            output->topic = NULL;
+            return status;
+        }
+        failed += status != 0;
+    }
+    record_output_finish(output);
+    output->topic = NULL;
+    bool is_at_limit = output->count > 0 && output->count == one.records.limit;
+    failed += is_at_limit ? 0 : names->count - started;
+    if (failed > 0) {
+        PRINT_ERROR("INCOMPLETE: %zu of %zu topics were not read completely", failed, names->count);
+    }
+    return failed > 0;
+}
+
+static int consume_all(const struct options *o, struct record_output *output)
+{
+    if (!topic_consume_has_several(o)) {
+        return consume_topic(o, output, NULL, &(bool){false});
+    }
+    if (o->records.follow) {
+        PRINT_ERROR("--follow reads one topic; run one command for each");
+        return 2;
+    }
+    struct topic_names names = {.options = o};
+    list_topics(&names);
+    int status = names.status != 0 ? names.status : consume_each(&names, output);
+    mem_free(names.items);
+    arena_free(&names.arena);
+    return status;
+}
+
+static bool parse_columns(const struct options *o, struct record_columns *columns,
+                          struct err_text *error)
+{
+    if (o->list.columns == NULL || str_equal(o->list.columns, "all")) {
+        columns->count = 0;
+        return true;
+    }
+    return record_columns_parse(o->list.columns, columns, error) &&
+           (columns->count > 0 ||
+            ERR_FAIL(error, false, "expected a list such as offset,value.total"));
+}
+
+/* Returns a message for the first option that would have no effect, or NULL. */
+static const char *find_misplaced_option(const struct options *o, bool has_columns)
+{
+    const struct record_options *r = &o->records;
+    if (r->key_separator != NULL && (o->format != FORMAT_RAW || !has_columns)) {
+        return "--key-separator requires --format raw and --columns, such as key,value";
+    }
+    if (r->uncommitted && r->committed) {
+        return "--committed cannot be combined with --uncommitted";
+    }
+    if (r->idle_timeout_ms > 0 && !r->follow) {
+        return "--idle-timeout requires --follow";
+    }
+    return o->confirm[0] != NULL && r->group == NULL ? "--confirm requires --as-group" : NULL;
+}
+
+int topic_consume_run(const struct options *o)
+{
+    struct record_columns columns;
+    struct err_text error;
+    if (!parse_columns(o, &columns, &error)) {
+        PRINT_ERROR("--columns: %s", error.text);
+        return 2;
+    }
+    const char *misplaced = find_misplaced_option(o, columns.count > 0);
+    if (misplaced != NULL) {
+        topic_print_notice(misplaced);
+        return 2;
+    }
+    struct record_output output = {.to = stdout,
+                                   .separator = text_or(o->records.key_separator, "\t"),
+                                   .format = o->format,
+                                   .json_array = o->records.tail,
+                                   .is_terminal = isatty(STDOUT_FILENO),
+                                   .columns = columns.count > 0 ? &columns : NULL};
+    if (!output.is_terminal) {
+        /* The default of 4 KiB costs a system call for every ten small records. on_progress()
+         * flushes the buffer before the scanner waits for more. */
+        static char buffer[OUTPUT_BUFFER_BYTES];
+        setvbuf(stdout, buffer, _IOFBF, sizeof buffer);
+    }
+    int status = consume_all(o, &output);
+    /* A mistyped field would otherwise look like one that is always empty. */
+    for (int i = 0; i < columns.count && output.count > 0; i++) {
+        if (columns.items[i].kind >= RECORD_COLUMN_KEY_FIELD && !output.has_appeared[i]) {
+            PRINT_ERROR("--columns: no record has %s", columns.items[i].name);
+        }
+    }
+    return status;
+}

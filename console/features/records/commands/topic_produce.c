@@ -1,0 +1,494 @@
+#include <signal.h>
+#include <unistd.h>
+
+#include "common/base/text_file.h"
+#include "console/base/clock.h"
+#include "console/base/json_strings.h"
+#include "console/core/app/action_runner.h"
+#include "console/core/app/commands.h"
+#include "console/core/poller/session.h"
+#include "console/features/records/commands/destination.h"
+#include "console/features/records/commands/input_format.h"
+#include "console/features/records/commands/input_splitter.h"
+#include "console/features/records/commands/record_input.h"
+#include "console/features/records/commands/write_guard.h"
+#include "console/features/records/formats/record_decoder.h"
+#include "console/features/records/scan/key_scan.h"
+#include "console/features/records/scan/record_producer.h"
+#include "console/features/records/scan/topic_client.h"
+
+enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
+enum { MAX_ENCODED_BYTES = 16 << 20 };
+/* Fewer keys that fit no hash may all be test records, or date from before the topic grew. */
+enum { MIN_CONTRADICTING_KEYS = 20 };
+
+#define SPOOL_ERROR_FORMAT "cannot buffer the input in a temporary file: %s; set TMPDIR"
+
+struct produce {
+    const struct options *options;
+    struct query destination;
+    struct session session;
+    struct record_producer *producer;
+    struct record_decoder *schemas;
+    struct partitioner_choice choice; /* Its text is empty until the choice has been made. */
+    struct record_header headers[QUERY_MAX_TERMS];
+    struct message *pending; /* The records point into the arguments or the input buffer. */
+    size_t pending_count;
+    size_t pending_capacity;
+    int64_t completed; /* The length of the prefix of the input that has been produced. */
+    struct err_text input_error;
+
+    /* JSON and input with a schema are read twice: to validate all, and to produce. */
+    bool has_format;
+    bool is_json;
+    struct destination topic;
+    struct arena parsed;
+    FILE *spool; /* While validating, the file that receives the input; otherwise NULL. */
+    int64_t line_number;
+};
+
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number)
+{
+    interrupted = number;
+}
+
+static void on_done(void *session)
+{
+    session_stop(session);
+}
+
+static bool has_failed(const struct produce *p)
+{
+    return p->input_error.text[0] != '\0' ||
+           record_producer_result(p->producer)->error.text[0] != '\0';
+}
+
+static void flush(struct produce *p)
+{
+    record_producer_set_partitioner(p->producer, p->choice.partitioner);
+    record_producer_send(p->producer, p->pending, p->pending_count, on_done, &p->session);
+    session_run(&p->session);
+    for (size_t i = 0; i < p->pending_count && p->pending[i].offset >= 0; i++) {
+        p->completed++;
+    }
+    p->pending_count = 0;
+}
+
+/* Samples the topic when the first record needs a hash. */
+static void choose_partitioner(struct produce *p, const struct message *m)
+{
+    if (p->choice.text[0] == '\0' && m->partition == ANY_PARTITION && m->key.raw.size >= 0 &&
+        record_producer_client(p->producer)->partition_count > 1) {
+        struct key_scan *scan =
+            destination_scan_keys(&p->session, p->options, p->destination.topic);
+        p->choice = partitioner_choose(&scan->sample, NULL);
+        if (p->choice.verdict == PARTITIONER_CONTRADICTED &&
+            scan->sample.key_count >= MIN_CONTRADICTING_KEYS) {
+            err_set(&p->input_error, "%.400s; choose with --partitioner, or name a partition",
+                    TEXT_SAFE(p->choice.text));
+        } else {
+            destination_print_partitioner(p->options, &p->choice);
+        }
+        key_scan_free(scan);
+    }
+}
+
+static bool has_schema(const struct record_options *r)
+{
+    return r->key_schema != NULL || r->value_schema != NULL;
+}
+
+static bool encode(struct produce *p, struct message *m, const char *schemas[MESSAGE_PART_COUNT],
+                   struct err_text *error)
+{
+    enum err e = ERR_NONE;
+    for (enum message_part part = 0; part < MESSAGE_PART_COUNT && e == ERR_NONE; part++) {
+        while ((e = record_decoder_encode(p->schemas, m, part, schemas[part], clock_ms(),
+                                          &p->parsed, error)) == ERR_BUSY) {
+            if (interrupted) {
+                return ERR_FAIL(error, false, "interrupted");
+            }
+            uv_sleep(RECORD_DECODER_POLL_MS);
+            uv_update_time(&p->session.loop);
+        }
+    }
+    return e == ERR_NONE;
+}
+
+static void accept_record(struct produce *p, const struct message *m, struct wire_bytes line)
+{
+    if (has_failed(p)) {
+        return;
+    }
+    if (p->options->dry_run) {
+        p->completed++;
+    } else if (p->spool != NULL) {
+        fwrite(line.data, 1, (size_t)line.size, p->spool);
+        fputs("\r\n", p->spool); /* The line may itself end in a CR. */
+    } else {
+        *MEM_PUSH(p->pending, p->pending_count, p->pending_capacity) = *m;
+    }
+}
+
+static void add_record(struct produce *p, struct wire_bytes line)
+{
+    const struct record_options *r = &p->options->records;
+    struct message m = {.partition = p->destination.partition,
+                        .key.raw = message_text_bytes(r->key),
+                        .value.raw = line,
+                        .headers = p->headers,
+                        .header_count = r->header_count};
+    struct err_text error;
+    int64_t number =
+        p->spool != NULL ? p->line_number : p->completed + (int64_t)p->pending_count + 1;
+    if (r->has_protobuf_option && !has_schema(r)) {
+        err_set(&p->input_error, "the Protobuf options alone encode only the JSON of topic "
+                                 "consume; add --value-schema or --key-schema");
+        return;
+    }
+    if (r->key_separator != NULL) {
+        const uint8_t *at =
+            memmem(line.data, (size_t)line.size, r->key_separator, strlen(r->key_separator));
+        if (at == NULL) {
+            err_set(&p->input_error, "record %" PRId64 " does not contain the key separator",
+                    number);
+            return;
+        }
+        m.key.raw = (struct wire_bytes){line.data, (int32_t)(at - line.data)};
+        at += strlen(r->key_separator);
+        m.value.raw = (struct wire_bytes){at, (int32_t)(line.data + line.size - at)};
+    }
+    if (!encode(p, &m, (const char *[]){r->key_schema, r->value_schema}, &error)) {
+        err_set(&p->input_error, "record %" PRId64 ": %s", number, TEXT_SAFE(error.text));
+        return;
+    }
+    choose_partitioner(p, &m);
+    accept_record(p, &m, line);
+    if (p->pending_count == MAX_PENDING && p->has_format) { /* Arguments are all checked first. */
+        flush(p);
+    }
+}
+
+/* A blank line is an empty value, unless the options rule that out. */
+static void add_line(struct produce *p, struct wire_bytes line)
+{
+    const struct record_options *r = &p->options->records;
+    bool is_blank = ARRAY_ALL(c, line.data, line.size, *c == ' ' || *c == '\t');
+    bool lacks_separator =
+        is_blank && r->key_separator != NULL &&
+        memmem(line.data, (size_t)line.size, r->key_separator, strlen(r->key_separator)) == NULL;
+    if (!lacks_separator && !(is_blank && r->value_schema != NULL)) {
+        add_record(p, line);
+    }
+}
+
+static bool reads_json(const struct record_options *r)
+{
+    return r->input_format == NULL ? r->keep_partitions : strcmp(r->input_format, "json") == 0;
+}
+
+static bool has_key_or_headers(const struct record_options *r)
+{
+    return r->key != NULL || r->key_separator != NULL || r->header_count > 0;
+}
+
+static void add_json_record(struct produce *p, struct wire_bytes line)
+{
+    struct message m = {0};
+    struct err_text error;
+    const char *schemas[] = {p->options->records.key_schema, p->options->records.value_schema};
+    enum err e = record_input_parse(line, &p->parsed, &m, schemas, &error);
+    /* Before encoding, only a field that is to keep its own schema has `decoded`. */
+    bool was_decoded = m.key.decoded.size > 0 || m.value.decoded.size > 0;
+    if (e == ERR_NONE && !encode(p, &m, schemas, &error)) {
+        if (was_decoded && !interrupted) {
+            struct err_text cause = error;
+            err_set(&error, "%.410s; to copy the record unchanged, use topic consume --no-decode",
+                    cause.text);
+        }
+        e = ERR_INVALID;
+    }
+    if (!p->options->records.keep_partitions) {
+        m.partition = p->destination.partition;
+    } else if (e == ERR_NONE && m.partition == ANY_PARTITION) {
+        e = ERR_FAIL(&error, ERR_INVALID, "--keep-partitions requires the field \"partition\"");
+    }
+    if (e == ERR_NONE) {
+        choose_partitioner(p, &m);
+    }
+    if (e == ERR_INVALID ||
+        (e == ERR_NONE && p->spool != NULL && !destination_accepts(&p->topic, &m, &error))) {
+        err_set(&p->input_error, "line %" PRId64 ": %s", p->line_number, TEXT_SAFE(error.text));
+    } else if (e == ERR_NONE) {
+        accept_record(p, &m, line);
+    }
+}
+
+static void open_spool(struct produce *p)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/barnabas-XXXXXX", record_input_temporary_directory());
+    int fd = mkstemp(path);
+    p->spool = fd < 0 ? NULL : fdopen(fd, "w");
+    if (p->spool == NULL || unlink(path) != 0) {
+        err_set(&p->input_error, SPOOL_ERROR_FORMAT, strerror(errno));
+    }
+}
+
+/* Sets p->input_error if it returns INPUT_FORMAT_DOUBTFUL. */
+static enum input_format find_format(struct produce *p, struct wire_bytes head, bool is_whole)
+{
+    const struct record_options *r = &p->options->records;
+    if (reads_json(r) || r->input_format != NULL) {
+        bool is_text = reads_json(r) || r->value_schema != NULL;
+        return is_text && input_format_is_utf16(head, &p->input_error) ? INPUT_FORMAT_DOUBTFUL
+               : reads_json(r)                                         ? INPUT_FORMAT_EXPORT
+                                                                       : INPUT_FORMAT_LINES;
+    }
+    enum input_format format = input_format_detect(head, is_whole, &p->input_error);
+    if (format == INPUT_FORMAT_EXPORT && has_key_or_headers(r)) {
+        return ERR_FAIL(&p->input_error, INPUT_FORMAT_DOUBTFUL,
+                        "the input is the JSON of topic consume, whose records have their own keys "
+                        "and headers; omit --key, --key-separator and --header, or add "
+                        "--input-format lines to produce each line as a value");
+    }
+    if (format == INPUT_FORMAT_EXPORT) {
+        PRINT_ERROR("the input is the JSON of topic consume, so its records are restored once it "
+                    "ends; --input-format lines produces each line as a value instead");
+    }
+    return format;
+}
+
+/* Decides between JSON and plain lines once the input allows it, and drops a byte order mark. */
+static void choose_format(struct produce *p, struct bytes *input, bool is_whole)
+{
+    size_t mark_size = text_file_mark_size(input->data, input->size);
+    struct wire_bytes head = {input->data + mark_size, (int32_t)(input->size - mark_size)};
+    enum input_format format = find_format(p, head, is_whole);
+    if (format == INPUT_FORMAT_UNDECIDED || format == INPUT_FORMAT_DOUBTFUL) {
+        return;
+    }
+    input->size -= mark_size;
+    memmove(input->data, head.data, input->size);
+    p->is_json = format == INPUT_FORMAT_EXPORT;
+    if (p->is_json) {
+        destination_init(&p->topic, &p->session, p->options, p->producer, p->destination.partition,
+                         clock_ms());
+    }
+    if (p->is_json || has_schema(&p->options->records)) {
+        open_spool(p);
+    }
+    p->has_format = true;
+}
+
+static void release_records(struct produce *p)
+{
+    if (p->pending_count > 0) {
+        flush(p);
+    }
+    arena_free(&p->parsed);
+}
+
+/* Produces and removes the complete items. */
+static void produce_items(struct produce *p, struct input_splitter *input, bool is_whole)
+{
+    input->is_json = p->is_json;
+    for (struct wire_bytes item; !has_failed(p) && input_splitter_next(input, is_whole, &item);) {
+        p->line_number = input->item_line;
+        (p->is_json ? add_json_record : add_line)(p, item);
+        /* A schema's defaults can make a large record from a short line. */
+        if (p->parsed.used_bytes > MAX_ENCODED_BYTES) {
+            release_records(p);
+        }
+    }
+    release_records(p);
+    input_splitter_discard(input);
+}
+
+/* Appends the data of one read(), and returns its size. Returns -1 after setting the error. */
+static ssize_t read_more(struct produce *p, int fd, struct bytes *buffer)
+{
+    size_t kept = buffer->size;
+    if (kept > MAX_LINE_BYTES) {
+        return ERR_FAIL(&p->input_error, -1, "standard input: a %s exceeds 64 MiB",
+                        p->is_json ? "JSON object" : "line");
+    }
+    ssize_t size = interrupted ? -1 : read(fd, bytes_extend(buffer, READ_BYTES), READ_BYTES);
+    if (size < 0) {
+        return ERR_FAIL(&p->input_error, -1, "standard input: %s",
+                        interrupted ? "interrupted" : strerror(errno));
+    }
+    buffer->size = kept + (size_t)size;
+    return size;
+}
+
+static void produce_file(struct produce *p, int fd)
+{
+    struct input_splitter input = {0};
+    struct bytes *buffer = &input.buffer;
+    bool shows_progress = isatty(STDERR_FILENO) && !isatty(fd);
+    if (isatty(fd)) {
+        fprintf(stderr, "Type one record per line. Press Ctrl+D to finish.\n");
+    }
+    for (ssize_t size = 1; size > 0 && !has_failed(p) && (size = read_more(p, fd, buffer)) >= 0;) {
+        const uint8_t *added = buffer->data + buffer->size - size;
+        if (!p->has_format && (size == 0 || memchr(added, '\n', (size_t)size) != NULL)) {
+            choose_format(p, buffer, size == 0);
+        }
+        if (p->has_format) {
+            produce_items(p, &input, size == 0);
+        }
+        if (shows_progress) {
+            fprintf(stderr, "%10" PRId64 " %s\r", p->line_number,
+                    p->spool != NULL ? "checked" : "records");
+        }
+    }
+    bytes_free(buffer);
+}
+
+static void produce_input(struct produce *p)
+{
+    produce_file(p, STDIN_FILENO);
+    FILE *spool = p->spool;
+    if (spool == NULL) {
+        return;
+    }
+    p->spool = NULL;
+    p->line_number = 0;
+    if (fflush(spool) != 0 || ferror(spool) || lseek(fileno(spool), 0, SEEK_SET) != 0) {
+        err_set(&p->input_error, SPOOL_ERROR_FORMAT, strerror(errno));
+    }
+    produce_file(p, fileno(spool));
+    fclose(spool);
+}
+
+static void produce_all(struct produce *p)
+{
+    const struct options *o = p->options;
+    /* The first signal lets the records in flight finish, so that their outcome is known. */
+    struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    flush(p); /* Check that the topic exists before the user starts typing. */
+    if (has_failed(p) ||
+        !write_guard_allows(o, record_producer_client(p->producer)->cluster_id, &p->input_error)) {
+        return;
+    }
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+    for (int i = 0; i < o->records.header_count; i++) {
+        p->headers[i] = message_parse_header(o->records.headers[i]);
+    }
+    if (o->records.tombstone || o->records.value != NULL) {
+        add_record(p, message_text_bytes(o->records.value));
+    } else if (o->word_count == 1) {
+        produce_input(p);
+    }
+    for (int i = 1; i < o->word_count && !has_failed(p); i++) {
+        add_record(p, message_text_bytes(o->words[i]));
+    }
+    if (p->pending_count > 0 && !has_failed(p)) {
+        flush(p);
+    }
+}
+
+static int report(const struct produce *p)
+{
+    const struct produce_result *r = record_producer_result(p->producer);
+    const char *error = r->error.text[0] != '\0' ? r->error.text : p->input_error.text;
+    if (p->options->format == FORMAT_JSON) {
+        json_auto_t *object =
+            json_pack("{sI sI sI so so so}", "produced", (json_int_t)r->produced, "unknown",
+                      (json_int_t)r->unknown, "input_completed", (json_int_t)p->completed,
+                      "partition", r->produced > 0 ? json_integer(r->partition) : json_null(),
+                      "offset", r->produced > 0 ? json_integer(r->offset) : json_null(), "error",
+                      json_text_encode(has_failed(p) ? error : NULL));
+        json_dumpf(object, stdout, JSON_ENSURE_ASCII);
+        putchar('\n');
+    } else if (has_failed(p)) {
+        PRINT_ERROR("%s%s%s", record_producer_describe(p->producer, TEXT_BUFFER),
+                    p->input_error.text[0] != '\0' ? "; " : "", p->input_error.text);
+        if (r->produced > 0) {
+            PRINT_ERROR("record %" PRId64 " of the input is the first that was not acknowledged",
+                        p->completed + 1);
+        }
+    } else if (p->options->dry_run) {
+        printf("Dry run: %" PRId64 " record%s would be produced to %s\n", p->completed,
+               p->completed == 1 ? "" : "s", p->destination.topic);
+    } else {
+        puts(record_producer_describe(p->producer, TEXT_BUFFER));
+    }
+    return r->unknown > 0 || r->timed_out ? RUN_ACTION_UNKNOWN
+           : has_failed(p)                ? RUN_ACTION_FAILED
+                                          : RUN_ACTION_DONE;
+}
+
+/* Returns RUN_ACTION_DONE if the command may run. Otherwise sets `error`. */
+static int check_options(const struct options *o, int32_t partition, struct err_text *error)
+{
+    const struct record_options *r = &o->records;
+    if (!reads_json(r) && r->input_format != NULL && strcmp(r->input_format, "lines") != 0) {
+        err_set(error, "--input-format %.80s: expected lines or json", r->input_format);
+        return RUN_ACTION_USAGE;
+    }
+    if (reads_json(r) && (o->word_count > 1 || r->value != NULL || has_key_or_headers(r))) {
+        return ERR_FAIL(error, RUN_ACTION_USAGE,
+                        "--input-format json and --keep-partitions take keys, values and headers "
+                        "only from standard input, as in < FILE");
+    }
+    if (r->keep_partitions && (!reads_json(r) || partition != ANY_PARTITION)) {
+        err_set(error, "--keep-partitions requires --input-format json and no partition");
+        return RUN_ACTION_USAGE;
+    }
+    if (r->key != NULL && r->key_separator != NULL) {
+        return ERR_FAIL(error, RUN_ACTION_USAGE, "--key cannot be combined with --key-separator");
+    }
+    if (o->target.auto_creates && o->dry_run) {
+        return ERR_FAIL(error, RUN_ACTION_USAGE, "--auto-create cannot be combined with --dry-run");
+    }
+    if (r->tombstone && (r->key == NULL || r->value != NULL || o->word_count > 1)) {
+        return ERR_FAIL(error, RUN_ACTION_USAGE, "--tombstone requires --key and no value");
+    }
+    if (!write_guard_allows(o, NULL, error)) {
+        err_wrap(error, "nothing was produced");
+        return RUN_ACTION_FAILED;
+    }
+    return RUN_ACTION_DONE;
+}
+
+int topic_produce_run(const struct options *o)
+{
+    struct produce p = {.options = o};
+    struct err_text error;
+    session_open(&p.session, NULL, NULL);
+    int status = topic_parse_operand(o, &p.destination, &error) &&
+                         destination_parse_partitioner(&o->records, p.destination.partition,
+                                                       &p.choice, &error)
+                     ? check_options(o, p.destination.partition, &error)
+                     : RUN_ACTION_USAGE;
+    if (status == RUN_ACTION_DONE) {
+        p.producer = record_producer_new(&p.session.loop, &o->target, p.destination.topic,
+                                         o->timeout_ms, &error);
+        status = RUN_ACTION_USAGE;
+    }
+    if (p.producer == NULL) {
+        PRINT_ERROR("%s", error.text);
+    } else {
+        p.schemas = record_decoder_new(o->target.settings, p.destination.topic, o->timeout_ms);
+        if (o->records.no_validate) {
+            record_decoder_skip_validation(p.schemas);
+        }
+        produce_all(&p);
+        status = report(&p);
+        if (status != RUN_ACTION_DONE) {
+            record_producer_mark_partial(p.producer);
+        }
+    }
+    record_producer_free(p.producer);
+    session_close(&p.session);
+    record_decoder_free(p.schemas);
+    arena_free(&p.parsed);
+    mem_free(p.pending);
+    query_free(&p.destination);
+    return status;
+}

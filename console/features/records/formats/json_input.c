@@ -1,0 +1,229 @@
+#include "console/features/records/formats/json_input.h"
+
+#include <math.h>
+#include <openssl/bn.h>
+#include <time.h>
+
+#include "console/base/json_document.h"
+#include "console/features/records/formats/avro_logical.h"
+
+#define DIGITS "0123456789"
+
+enum { MAX_DIGITS = 2500, FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES };
+
+json_t *json_input_load(struct wire_bytes json, struct err_text *error)
+{
+    json_error_t syntax;
+    /* Jansson skips a zero byte after a number. */
+    if (json.size > 0 && memchr(json.data, '\0', (size_t)json.size) != NULL) {
+        return ERR_FAIL(error, NULL, "invalid JSON: it has a zero byte");
+    }
+    if (json.size > 0 && !json_document_check_size(json.data, (size_t)json.size, error)) {
+        return NULL;
+    }
+    json_t *value = json_loadb((const char *)json.data, (size_t)json.size,
+                               FLAGS | JSON_DECODE_INT_AS_REAL, &syntax);
+    return value != NULL ? value : ERR_FAIL(error, NULL, "invalid JSON: %s", syntax.text);
+}
+
+json_t *json_input_parse(struct json_input *in, struct wire_bytes json)
+{
+    json_t *valid = json_input_load(json, in->error);
+    if (valid == NULL) {
+        return NULL;
+    }
+    json_decref(valid);
+    LOCAL_BYTES(rewritten);
+    bool is_quoted = false;
+    in->text = arena_printf(in->arena, "%.*s", (int)json.size, (const char *)json.data);
+    for (size_t at = 0, size; in->text[at] != '\0'; at += size) {
+        char c = in->text[at];
+        if (!is_quoted && strchr("-" DIGITS, c) != NULL) {
+            size = strspn(in->text + at, DIGITS "+-.eE");
+            bytes_printf(&rewritten, "%zu", at);
+        } else {
+            size = c == '\\' ? 2 : 1;
+            is_quoted = is_quoted != (c == '"');
+            bytes_append(&rewritten, in->text + at, size);
+        }
+    }
+    return json_loadb((const char *)rewritten.data, rewritten.size, FLAGS, NULL);
+}
+
+bool json_input_expect(const struct json_input *in, bool condition, const char *what)
+{
+    return condition || ERR_FAIL(in->error, false, "expected %s", what);
+}
+
+const char *json_input_text(const json_t *value)
+{
+    const char *text = json_string_value(value);
+    return text != NULL && strlen(text) == json_string_length(value) ? text : NULL;
+}
+
+const char *json_input_digits(const struct json_input *in, const json_t *value)
+{
+    return json_is_integer(value) ? in->text + json_integer_value(value) : "";
+}
+
+/* Writes the magnitude of a number times 10^scale. Returns false unless that is an integer. */
+static bool scale_digits(const char *number, int32_t *scale, char out[MAX_DIGITS])
+{
+    number += number[0] == '-';
+    int whole = (int)strspn(number, DIGITS);
+    const char *fraction = number + whole + (number[whole] == '.');
+    int places = (int)strspn(fraction, DIGITS);
+    long exponent =
+        tolower((uint8_t)fraction[places]) == 'e' ? strtol(fraction + places + 1, NULL, 10) : 0;
+    if (whole == 0 || exponent < -MAX_DIGITS || exponent > MAX_DIGITS) {
+        return false;
+    }
+    *scale = *scale == JSON_INPUT_ANY_SCALE ? places - (int32_t)exponent : *scale;
+    int64_t zeros = (int64_t)*scale + exponent - places;
+    if (1 + whole + places + MAX(zeros, 0) >= MAX_DIGITS) {
+        return false;
+    }
+    int size = snprintf(out, MAX_DIGITS, "0%.*s%.*s%.*d", whole, number, places, fraction,
+                        (int)MAX(zeros, 0), 0);
+    char *dropped = out + MAX(size + MIN(zeros, 0), 1);
+    bool is_exact = dropped[strspn(dropped, "0")] == '\0';
+    *dropped = '\0';
+    return is_exact;
+}
+
+bool json_input_integer(const struct json_input *in, const char *digits, int bits, bool is_signed,
+                        int64_t *out)
+{
+    char text[MAX_DIGITS];
+    bool is_negative = digits[0] == '-';
+    uint64_t max = UINT64_MAX >> (64 - bits + is_signed);
+    max = !is_negative ? max : is_signed ? max + 1 : 0;
+    if (scale_digits(digits, &(int32_t){0}, text)) {
+        errno = 0;
+        uint64_t magnitude = strtoull(text, NULL, 10);
+        *out = (int64_t)(is_negative ? 0 - magnitude : magnitude);
+        if (errno == 0 && magnitude <= max) {
+            return true;
+        }
+    }
+    return ERR_FAIL(in->error, false, "expected an %sinteger of %d bits",
+                    is_signed ? "" : "unsigned ", bits);
+}
+
+bool json_input_real(const struct json_input *in, const json_t *value, bool single, double *out)
+{
+    const char *text =
+        json_input_text(value) != NULL ? json_string_value(value) : json_input_digits(in, value);
+    *out = single ? (double)strtof(text, NULL) : strtod(text, NULL);
+    bool valid = json_is_integer(value)
+                     ? isfinite(*out)
+                     : str_equal(text, "NaN") || str_equal(text + (text[0] == '-'), "Infinity");
+    return json_input_expect(in, valid, single ? "a number that fits a float" : "a number");
+}
+
+bool json_input_decimal(const struct json_input *in, const json_t *value, int32_t precision,
+                        int32_t *scale, struct wire_bytes *out)
+{
+    char text[MAX_DIGITS];
+    const char *digits = json_input_digits(in, value);
+    bool has_scale = *scale != JSON_INPUT_ANY_SCALE;
+    if (!scale_digits(digits, scale, text) ||
+        strlen(text + strspn(text, "0")) > (size_t)precision) {
+        return json_input_expect(in, has_scale, "a decimal number") &&
+               ERR_FAIL(in->error, false,
+                        "expected a number of at most %d digits before the point and %d after it",
+                        (int)(precision - *scale), (int)*scale);
+    }
+    BIGNUM *number = NULL;
+    bool converted = BN_dec2bn(&number, text) > 0;
+    bool is_negative = converted && digits[0] == '-' && !BN_is_zero(number);
+    converted = converted && BN_sub_word(number, is_negative);
+    ASSERT(converted);
+    int size = BN_num_bits(number) / 8 + 1;
+    uint8_t *bytes = arena_alloc(in->arena, (size_t)size);
+    BN_bn2binpad(number, bytes, size);
+    BN_free(number);
+    for (int i = 0; i < size && is_negative; i++) {
+        bytes[i] = (uint8_t)~bytes[i];
+    }
+    *out = (struct wire_bytes){bytes, size};
+    return true;
+}
+
+bool json_input_string(const struct json_input *in, const json_t *value, struct wire_bytes *out)
+{
+    *out = (struct wire_bytes){(const uint8_t *)json_string_value(value),
+                               (int32_t)json_string_length(value)};
+    return json_input_expect(in, json_is_string(value), "a string");
+}
+
+bool json_input_hex(const struct json_input *in, const char *text, struct wire_bytes *out)
+{
+    size_t size = text != NULL ? strlen(text) / 2 : 0;
+    uint8_t *bytes = arena_alloc(in->arena, size + 1);
+    bool valid = size > 0 && starts_with(text, "0x") &&
+                 strspn(text + 2, DIGITS "abcdefABCDEF") == 2 * size - 2 &&
+                 text[2 * size] == '\0' &&
+                 OPENSSL_hexstr2buf_ex(bytes, size, &size, text + 2, '\0');
+    *out = (struct wire_bytes){bytes, (int32_t)size};
+    return json_input_expect(in, valid, "bytes such as \"0x1f00\"");
+}
+
+const char *json_input_fraction(const char *text, int digits, int64_t *fraction)
+{
+    bool has_point = digits > 0 && text[0] == '.';
+    text += has_point;
+    *fraction = 0;
+    for (int i = 0; i < digits; i++) {
+        *fraction = *fraction * 10 + (has_point && isdigit((uint8_t)*text) ? *text++ - '0' : 0);
+    }
+    return text;
+}
+
+/* Reads all of `text` as "Z" or as an offset such as "+05:30". Source: RFC 3339, section 5.6. */
+static bool read_offset(const char *text, int *seconds)
+{
+    if (strlen(text) != strlen("+05:30") || strchr("+-", text[0]) == NULL ||
+        strspn(text + 1, DIGITS) != 2 || text[3] != ':' || strspn(text + 4, DIGITS) != 2) {
+        return str_equal(text, "Z");
+    }
+    int hours = (text[1] - '0') * 10 + text[2] - '0';
+    int minutes = (text[4] - '0') * 10 + text[5] - '0';
+    *seconds = (text[0] == '-' ? -60 : 60) * (hours * 60 + minutes);
+    return hours < 24 && minutes < 60;
+}
+
+bool json_input_time(const struct json_input *in, const char *text, enum avro_logical logical,
+                     int digits, int64_t *seconds, int64_t *fraction)
+{
+    LOCAL_BYTES(printed);
+    struct tm tm = {.tm_year = 70, .tm_mday = 1};
+    char *rest;
+    if (logical == AVRO_TIME) {
+        rest = strptime(text, "%T", &tm);
+    } else {
+        long year = strtol(text, &rest, 10); /* strptime() takes only four digits. */
+        rest = strptime(rest, logical == AVRO_DATE ? "-%m-%d" : "-%m-%dT%T", &tm);
+        tm.tm_year = (int)MAX(MIN(year, INT_MAX / 2), INT_MIN / 2) - 1900;
+    }
+    /* Not every timegm() accepts a year before 1900. The calendar repeats after 400 years. */
+    const int64_t cycle_seconds = INT64_C(146097) * 24 * 3600;
+    int cycles = tm.tm_year / 400 - 1;
+    tm.tm_year -= cycles * 400;
+    *seconds = timegm(&tm) + cycles * cycle_seconds;
+    /* Printing the result finds dates that do not exist, which timegm() moves. */
+    if (rest != NULL && avro_logical_add_time(logical, *seconds, 0, digits, &printed) &&
+        strncmp((char *)printed.data + 1, text, (size_t)(rest - text)) == 0) {
+        const char *zone = json_input_fraction(rest, digits, fraction);
+        int offset_seconds = 0;
+        zone += zone > rest ? strspn(zone, "0") : 0; /* Further zeros lose no precision. */
+        if (logical == AVRO_TIMESTAMP ? read_offset(zone, &offset_seconds) : zone[0] == '\0') {
+            *seconds -= offset_seconds;
+            return true;
+        }
+    }
+    printed.size = 0;
+    avro_logical_add_time(logical, 0, 0, digits, &printed);
+    return ERR_FAIL(in->error, false, "expected a valid date or time such as %s",
+                    (char *)printed.data);
+}

@@ -1,0 +1,54 @@
+/* Produces records to one topic with acks=all, one batch per partition at a time.
+ *
+ * The producer is idempotent (KIP-98), so retrying after a leader change or a lost response writes
+ * no duplicates. Nothing is sent until the change journal and the audit log record it. They receive
+ * counts and offsets, never contents. */
+#pragma once
+
+#include "console/features/records/scan/partitioner.h"
+
+struct record_producer;
+struct target;
+struct topic_client;
+struct uv_loop_s;
+
+/* Totals over the producer's lifetime. */
+struct produce_result {
+    int64_t produced;
+    int64_t unknown;   /* Records that were sent but neither acknowledged nor rejected. */
+    int32_t partition; /* The position of the last record produced. */
+    int64_t offset;
+    struct err_text error; /* Why producing stopped, or "". */
+    bool timed_out;
+};
+
+/* `target` must outlive the producer. Returns NULL and sets `error` if its addresses are invalid.
+ */
+struct record_producer *record_producer_new(struct uv_loop_s *loop, const struct target *target,
+                                            const char *topic, int64_t timeout_ms,
+                                            struct err_text *error);
+/* Writes the outcome to the change journal. The loop must run afterwards. Accepts NULL. */
+void record_producer_free(struct record_producer *p);
+/* Produces the keys, values and headers of `messages`, which must stay valid until `done` runs.
+ * ANY_PARTITION is replaced with the key's partition, and `offset` is left negative for each record
+ * that was not acknowledged. With `count` 0, only checks that the topic exists.
+ *
+ * `done` runs once, later, and may free the producer. Do not send again after an error. */
+void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
+                          void (*done)(void *ctx), void *ctx);
+const struct produce_result *record_producer_result(const struct record_producer *p);
+/* Selects the hash for keys; the default is murmur2. */
+void record_producer_set_partitioner(struct record_producer *p, enum partitioner partitioner);
+/* Makes the producer send each record's timestamp instead of the current time. */
+void record_producer_keep_timestamps(struct record_producer *p);
+/* For a step of an action, which the change journal has recorded: the producer writes no entry of
+ * its own. It also waits for the topic to appear, which the action may just have created. */
+void record_producer_run_in_action(struct record_producer *p);
+/* For the audit log: names the origin of copied records, and notes that the caller stopped early.
+ */
+void record_producer_set_source(struct record_producer *p, const char *source);
+void record_producer_mark_partial(struct record_producer *p);
+/* The client has the topic's metadata once a record_producer_send() has succeeded. */
+const struct topic_client *record_producer_client(const struct record_producer *p);
+/* Writes a sanitized statement of the result, and returns `out`. */
+char *record_producer_describe(const struct record_producer *p, char out[TEXT_MAX]);

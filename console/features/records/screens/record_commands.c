@@ -1,0 +1,439 @@
+#include "console/core/engine/marked.h"
+#include "console/core/term/column.h"
+#include "console/core/ui/commands.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/features/records/screens/messages.h"
+
+static const struct message *selected_message(const struct view *v)
+{
+    const struct row *row = object_find(v, OBJECT_RECORD).row;
+    return row != NULL ? row->item : v->message;
+}
+
+/* The records of one list may be from several topics. */
+static const char *topic_of_record(const struct view *v)
+{
+    return text_or(object_find(v, OBJECT_RECORD).name, v->scope.topic);
+}
+
+/* Returns the topic of the view or of its selected row, or NULL after showing a message. */
+static const char *require_topic(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    struct object o = object_selected(v, OBJECT_OF_ROW);
+    if (o.name != NULL && (o.kind == OBJECT_TOPIC || o.kind == OBJECT_PARTITION)) {
+        return o.name;
+    }
+    if (o.kind == OBJECT_TOPIC && o.mark_count > 1) {
+        return MARKED_ARGUMENT;
+    }
+    if (v->scope.topic == NULL) {
+        UI_INFORM(ui, "select a topic first; press 3 for the list of topics");
+    }
+    return v->scope.topic;
+}
+
+bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
+                                  int32_t *partition)
+{
+    const struct model *m = ui_displayed_model(ui);
+    if (m != NULL && model_find_topic(m, name) != NULL) {
+        snprintf(topic, ACTION_TOPIC_BYTES, "%.249s", name);
+        *partition = ANY_PARTITION;
+    } else if (m == NULL || !text_parse_partition(name, topic, ACTION_TOPIC_BYTES, partition) ||
+               model_find_partition(m, topic, *partition) == NULL) {
+        UI_WARN(ui, "unknown topic or partition %s", name);
+        return false;
+    }
+    return true;
+}
+
+/* The arguments are TOPIC[-PARTITION] [FROM] [--jq EXPRESSION]. */
+void record_commands_tail(struct ui *ui, const struct command_call *call)
+{
+    const char *arguments = call->text;
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition;
+    struct position from;
+    size_t size = strcspn(arguments, " ");
+    const char *rest = arguments + size + strspn(arguments + size, " ");
+    const char *jq = query_find_jq(rest);
+    char *name = TEXT_FORMAT("%.*s", (int)size, arguments);
+    char *from_text = TEXT_FORMAT("%.*s", (int)(jq - rest) - (jq > rest && *jq != '\0'), rest);
+    if (size == 0 || !position_parse_browsing(from_text, ui->now_ms, &from)) {
+        UI_WARN(ui, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s", POSITION_USAGE);
+    } else if (record_commands_resolve_name(ui, name, topic, &partition)) {
+        struct query query;
+        struct err_text error;
+        query_init(&query, topic, partition);
+        query_seek(&query, from);
+        if (query_parse(&query, jq, ui->now_ms, &error)) {
+            record_commands_open_query(ui, &query);
+        } else {
+            UI_WARN(ui, "%s", error.text);
+            query_free(&query);
+        }
+    }
+}
+
+static void restart_scan(struct view *v)
+{
+    record_list_restart(v->records);
+    v->table.moved = false;
+    view_reload(v);
+}
+
+void record_commands_seek(struct ui *ui, const struct command_call *call)
+{
+    struct view *v = ui_view(ui);
+    struct position from;
+    if (v->records == NULL) {
+        UI_INFORM(ui, "the :from command works only in the messages view; press t on a topic");
+    } else if (!position_parse_browsing(call->text, ui->now_ms, &from)) {
+        UI_WARN(ui, ":from expects %s", POSITION_USAGE);
+    } else {
+        query_seek(&v->records->query, from);
+        restart_scan(v);
+    }
+}
+
+void record_commands_show_columns(struct ui *ui, const struct record_columns *columns)
+{
+    struct view *v = ui_view(ui);
+    if (v->records != NULL) {
+        ui->record_columns = *columns;
+        snprintf(ui->record_columns_topic, sizeof ui->record_columns_topic, "%s", v->scope.topic);
+        messages_set_columns(v, columns);
+        view_reload(v);
+    }
+}
+
+void record_commands_choose_columns(struct ui *ui, const struct command_call *call)
+{
+    struct record_columns columns;
+    struct err_text error;
+    if (ui_view(ui)->records == NULL) {
+        UI_INFORM(ui, "the :columns command works only in the messages view; press t on a topic");
+    } else if (!record_columns_parse(call->text, &columns, &error)) {
+        UI_WARN(ui, "%s", error.text);
+    } else {
+        record_commands_show_columns(ui, &columns);
+        UI_INFORM(ui, "%s",
+                  columns.count > 0 ? ":columns without a list restores the usual columns"
+                                    : "showing the usual columns");
+    }
+}
+
+static bool has_value(const struct message *m)
+{
+    return m != NULL && !m->is_marker && m->value.raw.size >= 0;
+}
+
+/* Returns the record whose fields are proposed as columns, or NULL. The cursor starts on the last
+ * row, which is a marker in a transactional topic, and may be a tombstone. */
+static const struct message *find_example(const struct view *v)
+{
+    const struct message *m = selected_message(v);
+    for (size_t i = v->records->count; i > 0 && !has_value(m); i--) {
+        m = v->records->items[i - 1].message;
+    }
+    return m;
+}
+
+const char *record_commands_format_columns(struct arena *arena, const struct object *o)
+{
+    const struct message *m = find_example(o->view);
+    struct record_columns columns = o->view->records->columns;
+    LOCAL_BYTES(line);
+    bytes_printf(&line, "columns ");
+    if (columns.count == 0) {
+        columns = record_columns_suggest(m != NULL ? m : &(struct message){0},
+                                         PROMPT_MAX_BYTES - line.size);
+    }
+    record_columns_spell(&columns, &line);
+    return arena_printf(arena, "%s ", (char *)line.data);
+}
+
+/* Returns the group of the selected row, if that row concerns the query's partition, or NULL.
+ * Several groups can be stuck on the same record. */
+static const char *find_selected_group(const struct view *v, const struct query *q)
+{
+    const struct row *row = v->ops->group_offset != NULL ? table_selected(&v->table) : NULL;
+    const struct model_offset *o = row != NULL ? v->ops->group_offset(v, row) : NULL;
+    const struct model_group *owner =
+        o == NULL ? NULL
+                  : ARRAY_FIND(g, v->model->groups, v->model->group_count,
+                               model_find_offset(g, g->offset_count, q->topic, q->partition) == o);
+    return owner != NULL ? owner->group : NULL;
+}
+
+/* Takes the caller's reference. */
+static void open_list(struct ui *ui, struct record_list *list)
+{
+    const char *topic = list->topic_count > 0 ? MARKED_ARGUMENT : list->query.topic;
+    const char *group = find_selected_group(ui_view(ui), &list->query);
+    view_stack_open_target(ui, &VIEW_TARGET(VIEW_MESSAGES, .topic = topic, .group = group,
+                                            .partition = list->query.partition, .records = list));
+    record_list_unref(list);
+}
+
+void record_commands_open_query(struct ui *ui, struct query *query)
+{
+    open_list(ui, record_list_new(query));
+}
+
+/* Gives `list` the marked topics of `v`, or those that `v` has searched. */
+static void select_topics(struct record_list *list, const struct view *v)
+{
+    struct arena *arena = &list->query.arena;
+    const struct record_list *before = v->records;
+    size_t count = before != NULL ? (size_t)before->topic_count : v->table.row_count;
+    list->topics = arena_array(arena, count, sizeof *list->topics);
+    for (size_t i = 0; i < count; i++) {
+        const char *name = before != NULL ? before->topics[i] : v->table.rows[i].id.name;
+        if (before != NULL || row_selection_has(&v->table.marks, name, 0)) {
+            list->topics[list->topic_count++] = arena_strdup(arena, name);
+        }
+    }
+    record_list_restart(list);
+}
+
+/* A search covers all partitions unless it names one, because clients hash keys differently. */
+void record_commands_search(struct ui *ui, const struct command_call *call)
+{
+    const char *line = call->text;
+    const char *topic = require_topic(ui);
+    struct query query;
+    struct err_text error;
+    if (topic == NULL) {
+        return;
+    }
+    query_init(&query, topic, ANY_PARTITION);
+    command_check_count(call->command, 0, &error);
+    if (line[0] == '\0' || !query_parse(&query, line, ui->now_ms, &error)) {
+        UI_WARN(ui, "%s", error.text);
+        query_free(&query);
+        return;
+    }
+    struct record_list *list = record_list_new(&query);
+    if (str_equal(topic, MARKED_ARGUMENT)) {
+        select_topics(list, ui_view(ui));
+    }
+    if (ui_view(ui)->records != NULL && query_is_search(&ui_view(ui)->records->query)) {
+        view_stack_pop(ui);
+    }
+    open_list(ui, list);
+}
+
+static bool may_produce(struct ui *ui)
+{
+    /* The cluster's id may show that the cluster is protected or read-only. */
+    bool is_identified = ui->model != NULL && ui->model->cluster_id != NULL;
+    const char *why = ui->read_only          ? "this console is read-only"
+                      : !is_identified       ? "no broker has responded yet"
+                      : ui->recorded != NULL ? "the screen shows a recording"
+                      : ui->outgoing != NULL ? "the previous record is still being sent"
+                                             : NULL;
+    if (why != NULL) {
+        UI_WARN(ui, "cannot produce: %s", why);
+    }
+    return why == NULL;
+}
+
+void record_commands_preview(struct ui *ui, const char *topic, const struct message *m)
+{
+    if (may_produce(ui)) {
+        view_stack_push(ui, &VIEW_TARGET(VIEW_MESSAGE, .is_draft = true, .topic = topic,
+                                         .partition = m->partition, .message = m));
+    }
+}
+
+void record_commands_produce(struct ui *ui, const struct command_call *call)
+{
+    const char *line = call->text;
+    static const char *const names[] = {"key", "header", NULL};
+    char topic[ACTION_TOPIC_BYTES];
+    LOCAL_ARENA(arena);
+    struct message m = {.key.raw = message_text_bytes(NULL),
+                        .headers = arena_array(&arena, strlen(line) + 1, sizeof *m.headers)};
+    const char *destination = arena_printf(&arena, "%.*s", (int)strcspn(line, " "), line);
+    line += strlen(destination);
+    line += strspn(line, " ");
+    for (const char *name, *value;
+         (name = query_next_assignment(&line, names, &arena, &value)) != NULL;) {
+        if (strcmp(name, "key") == 0) {
+            m.key.raw = message_text_bytes(value);
+        } else {
+            m.headers[m.header_count++] = message_parse_header(value);
+        }
+    }
+    m.value.raw = message_text_bytes(line);
+    if (line[0] == '\0' || strncmp(line, "--", 2) == 0) {
+        UI_WARN(ui, "usage: produce TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE");
+    } else if (record_commands_resolve_name(ui, destination, topic, &m.partition)) {
+        record_commands_preview(ui, topic, &m);
+    }
+}
+
+static const struct message *require_record(struct ui *ui)
+{
+    const struct message *m = selected_message(ui_view(ui));
+    if (m == NULL || m->is_marker || ui_view(ui)->scope.is_draft) {
+        UI_INFORM(ui, "select a record in the messages view first");
+        return NULL;
+    }
+    return m;
+}
+
+void record_commands_republish(struct ui *ui, const struct command_call *call)
+{
+    const char *destination = call->text;
+    char topic[ACTION_TOPIC_BYTES];
+    const struct message *original = require_record(ui);
+    if (original == NULL) {
+        return;
+    }
+    struct message copy = *original;
+    copy.projection.size = 0;
+    if (destination[0] == '\0') {
+        record_commands_preview(ui, topic_of_record(ui_view(ui)), &copy);
+    } else if (record_commands_resolve_name(ui, destination, topic, &copy.partition)) {
+        record_commands_preview(ui, topic, &copy);
+    }
+}
+
+static void edit(struct ui *ui, const char *topic, const struct message *m)
+{
+    if (may_produce(ui)) {
+        mem_free(ui->editing);
+        ui->editing = message_copy(m);
+        snprintf(ui->editing_topic, sizeof ui->editing_topic, "%s", topic);
+    }
+}
+
+void record_commands_edit_new(struct ui *ui, const struct object *o)
+{
+    LOCAL_ARENA(arena);
+    char topic[ACTION_TOPIC_BYTES];
+    const char *name = object_spell(&arena, o);
+    struct message m = {
+        .offset = -1, .key.raw = message_text_bytes(NULL), .value.raw = message_text_bytes("")};
+    if (!ui->has_editor) {
+        command_open_prompt(ui, arena_printf(&arena, "produce %s ", command_quote(&arena, name)));
+    } else if (record_commands_resolve_name(ui, name, topic, &m.partition)) {
+        edit(ui, topic, &m);
+    }
+}
+
+void record_commands_edit_copy(struct ui *ui, const struct object *o)
+{
+    if (ui->has_editor) {
+        edit(ui, topic_of_record(o->view), selected_message(o->view));
+    } else {
+        UI_WARN(ui, "no editor is set; set EDITOR and start the console again");
+    }
+}
+
+/* `name` is the cluster name that the user typed, or NULL if the user pressed y. */
+static void confirm(struct ui *ui, const char *name)
+{
+    const struct view *v = ui_view(ui);
+    /* A table has no widths until it is drawn, so keys typed ahead cannot confirm a preview. */
+    if (!v->scope.is_draft || v->table.widths[0] == 0) {
+        UI_INFORM(ui, "a record must be previewed before it can be confirmed");
+    } else if (ui->protected_name != NULL &&
+               (name == NULL || strcmp(name, ui->protected_name) != 0)) {
+        UI_WARN(ui, "this cluster is protected; to produce, type :confirm %s", ui->protected_name);
+    } else if (may_produce(ui)) {
+        ui->outgoing = message_copy(v->message);
+        snprintf(ui->outgoing_topic, sizeof ui->outgoing_topic, "%s", v->scope.topic);
+        view_stack_pop(ui);
+        UI_INFORM(ui, "producing to %s", ui->outgoing_topic);
+    }
+}
+
+void record_commands_confirm(struct ui *ui, const struct command_call *call)
+{
+    confirm(ui, call->text);
+}
+
+void record_commands_switch_format(struct ui *ui, UNUSED const struct object *o)
+{
+    struct view *v = ui_view(ui);
+    ui->format = (enum record_format)((ui->format + 1) % RECORD_FORMAT_COUNT);
+    v->format = ui->format;
+    view_reload(v);
+    UI_INFORM(ui, "format %s%s", record_format_name(ui->format),
+              ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record"
+                                               : "");
+}
+
+void record_commands_cancel(UNUSED struct ui *ui, const struct object *o)
+{
+    o->view->records->cancelled = !o->view->records->report.finished;
+}
+
+const char *record_commands_find_obstacle(const struct object *o)
+{
+    const struct message *m = selected_message(o->view);
+    return m == NULL ? "select one record" : m->is_marker ? "it is a transaction marker" : NULL;
+}
+
+void record_commands_show_schema(struct ui *ui, UNUSED const struct command_call *call)
+{
+    const struct message *m = require_record(ui);
+    if (m != NULL) {
+        view_stack_push(ui, &VIEW_TARGET(VIEW_MESSAGE, .shows_schemas = true,
+                                         .topic = topic_of_record(ui_view(ui)),
+                                         .partition = m->partition, .message = m));
+    }
+}
+
+static void copy_value(struct ui *ui, const struct message *m)
+{
+    LOCAL_BYTES(text);
+    record_format_line(message_shown_value(m), UI_MAX_COPY_BYTES + 1, RECORD_FORMAT_AUTO, &text);
+    if (text.size > UI_MAX_COPY_BYTES) {
+        UI_WARN(ui, "too large for the clipboard; press w to export to a .json file");
+    } else {
+        mem_free(ui->copy);
+        ui->copy = mem_strdup((char *)text.data);
+        UI_INFORM(ui, "copied the record's value");
+    }
+}
+
+static bool handle_list_key(struct ui *ui, struct view *v, enum input input)
+{
+    struct record_list *list = v->records;
+    if (input == INPUT_FILTER) {
+        command_open_prompt(ui, "search ");
+    } else if (input == INPUT_REFRESH) {
+        restart_scan(v);
+    } else if (input == INPUT_NEXT_MATCH && record_list_is_full(list) && !list->report.finished &&
+               !list->cancelled) {
+        record_list_drop_oldest(list, list->count);
+        v->table.moved = false;
+        view_reload(v);
+    } else if (input == INPUT_LAST && list->query.follow) {
+        v->table.moved = false;
+        view_reload(v);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+bool record_commands_handle_key(struct ui *ui, int key)
+{
+    struct view *v = ui_view(ui);
+    const struct message *selected = selected_message(v);
+    enum input input = keys_lookup(key);
+    if (v->scope.is_draft && key == 'y') {
+        confirm(ui, NULL);
+    } else if (input == INPUT_COPY && selected != NULL) {
+        copy_value(ui, selected);
+    } else {
+        return v->records != NULL && handle_list_key(ui, v, input);
+    }
+    return true;
+}

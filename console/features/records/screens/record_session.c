@@ -1,0 +1,208 @@
+#include "console/features/records/screens/record_session.h"
+
+#include "console/features/records/scan/key_scan.h"
+#include "console/features/records/scan/record_producer.h"
+#include "console/features/schemas/registry_session.h"
+
+enum { REDRAW_MS = 100 };
+
+static void on_redraw(uv_timer_t *timer)
+{
+    struct record_session *s = timer->data;
+    s->changed(s->ctx);
+}
+
+void record_session_request_redraw(struct record_session *s)
+{
+    if (!uv_is_active((uv_handle_t *)&s->redraw)) {
+        uv_timer_start(&s->redraw, on_redraw, REDRAW_MS, 0);
+    }
+}
+
+/* A search continues behind other screens. A tail stops while it is hidden, and while a command is
+ * being typed that may refer to the selected record. */
+static void update_pause(struct record_session *s)
+{
+    const struct view *v = ui_view(s->ui);
+    bool full = record_list_is_full(s->list);
+    bool held = s->list->query.follow ? v->records != s->list || (full && v->table.moved) : full;
+    s->list->paused = held || (s->list->query.follow && s->list->report.caught_up &&
+                               (s->ui->paused || s->ui->prompt.open));
+    scanner_set_paused(s->scanner, s->list->paused);
+}
+
+static void on_record(void *ctx, const struct message *m)
+{
+    struct record_session *s = ctx;
+    while (record_list_is_full(s->list)) {
+        record_list_drop_oldest(s->list, 1);
+    }
+    record_list_add(s->list, m);
+    update_pause(s);
+}
+
+static void on_progress(void *ctx, const struct scan_report *report)
+{
+    struct record_session *s = ctx;
+    const struct scan_report *before = &s->list->report;
+    if (s->list->topic_count == 0 && report->offsets_read == before->offsets_read &&
+        report->counts.records == before->counts.records && report->finished == before->finished &&
+        report->caught_up == before->caught_up && strcmp(report->problem, before->problem) == 0) {
+        return;
+    }
+    record_list_report(s->list, report);
+    /* The rows must be reloaded at once, because they may point to dropped records. */
+    if (ui_view(s->ui)->records == s->list) {
+        view_reload(ui_view(s->ui));
+    }
+    record_session_request_redraw(s);
+}
+
+static void stop_scan(struct record_session *s)
+{
+    scanner_free(s->scanner);
+    record_list_unref(s->list);
+    s->scanner = NULL;
+    s->list = NULL;
+}
+
+static void update_scan(struct record_session *s)
+{
+    static const struct scanner_events events = {on_record, on_progress};
+    struct record_list *shown = ui_view(s->ui)->records;
+    if (s->list != NULL && (s->list->refs == 1 || s->list->needs_scan || s->list->cancelled ||
+                            s->list->report.finished)) {
+        stop_scan(s);
+    }
+    if (shown != NULL && shown->needs_scan && !shown->cancelled) {
+        if (s->list != NULL) {
+            record_list_restart(s->list);
+            stop_scan(s);
+        }
+        s->list = shown;
+        shown->refs++;
+        shown->needs_scan = false;
+        s->scanner =
+            scanner_new(s->redraw.loop, &s->target, &shown->query, s->timeout_ms, &events, s, NULL);
+        ASSERT(s->scanner != NULL); /* The poller accepted the same addresses. */
+    }
+    if (s->list != NULL) {
+        update_pause(s);
+    }
+}
+
+static struct partitioner_choice choose_partitioner(const struct record_session *s)
+{
+    return s->outgoing_keys == NULL ? (struct partitioner_choice){0}
+                                    : partitioner_choose(&s->outgoing_keys->sample, NULL);
+}
+
+static void on_produced(void *ctx)
+{
+    struct record_session *s = ctx;
+    bool produced = record_producer_result(s->producer)->produced > 0;
+    struct partitioner_choice choice = choose_partitioner(s);
+    bool is_doubtful = produced && choice.verdict != PARTITIONER_DECIDED;
+    ui_set_message(s->ui,
+                   is_doubtful ? STYLE_WARNING
+                   : produced  ? STYLE_GOOD
+                               : STYLE_CRITICAL,
+                   "%s%s", record_producer_describe(s->producer, TEXT_BUFFER),
+                   is_doubtful ? "; its producers may put this key elsewhere" : "");
+    RELEASE_AND_NULL(key_scan_free, s->outgoing_keys);
+    s->ui->bell = s->ui->bell || !produced;
+    RELEASE_AND_NULL(record_producer_free, s->producer);
+    MEM_FREE_AND_NULL(s->ui->outgoing);
+    s->changed(s->ctx);
+}
+
+static void produce(struct record_session *s)
+{
+    s->producer =
+        record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic, s->timeout_ms, NULL);
+    ASSERT(s->producer != NULL);
+    record_producer_set_partitioner(s->producer, choose_partitioner(s).partitioner);
+    record_producer_send(s->producer, s->ui->outgoing, 1, on_produced, s);
+}
+
+/* Produces the confirmed record, or names the hash in its preview, once the keys are sampled. */
+static void use_sample(void *ctx)
+{
+    struct record_session *s = ctx;
+    struct view *v = ui_view(s->ui);
+    if (s->ui->outgoing != NULL) {
+        produce(s);
+    } else if (s->outgoing_keys != NULL && v->partitioner == NULL) {
+        v->partitioner = mem_alloc(sizeof *v->partitioner);
+        *v->partitioner = choose_partitioner(s);
+        record_session_request_redraw(s);
+    }
+}
+
+/* The sample of a preview is kept for the confirmed record, so that both use the same hash. */
+static void update_outgoing(struct record_session *s)
+{
+    struct view *v = ui_view(s->ui);
+    const struct message *m = s->ui->outgoing;
+    const char *topic = s->ui->outgoing_topic;
+    if (s->producer != NULL) {
+        return;
+    }
+    if (m == NULL && v->scope.is_draft) {
+        m = v->message;
+        topic = v->scope.topic;
+    }
+    bool needs_hash = m != NULL && m->partition == ANY_PARTITION && m->key.raw.size >= 0;
+    if (s->outgoing_keys != NULL &&
+        (!needs_hash || !str_equal(s->outgoing_keys->query.topic, topic))) {
+        RELEASE_AND_NULL(key_scan_free, s->outgoing_keys);
+    }
+    if (needs_hash && s->outgoing_keys == NULL) {
+        MEM_FREE_AND_NULL(v->partitioner);
+        s->outgoing_keys =
+            key_scan_new(s->redraw.loop, &s->target, topic, s->timeout_ms, use_sample, s);
+    } else if (!needs_hash || s->outgoing_keys->is_finished) {
+        use_sample(s);
+    }
+}
+
+void record_session_start(struct record_session *s, uv_loop_t *loop)
+{
+    uv_timer_init(loop, &s->redraw);
+    s->redraw.data = s;
+    schema_session_start(s, loop);
+}
+
+void record_session_update(struct record_session *s)
+{
+    update_scan(s);
+    key_session_update(s);
+    schema_session_update(s);
+    registry_session_update(s);
+    update_outgoing(s);
+}
+
+bool record_session_is_idle(const struct record_session *s)
+{
+    return s->producer == NULL && (s->outgoing_keys == NULL || s->outgoing_keys->is_finished) &&
+           s->keys.scanner == NULL && s->schemas.decoder == NULL &&
+           registry_session_is_idle(s->registry) &&
+           (s->list == NULL || s->list->paused || s->list->report.caught_up);
+}
+
+void record_session_stop(struct record_session *s)
+{
+    stop_scan(s);
+    key_session_stop(s);
+    schema_session_stop(s);
+    registry_session_free(s->registry);
+    if (s->producer != NULL) {
+        fprintf(stderr, "barnabas: closed while producing. %s\n",
+                record_producer_describe(s->producer, TEXT_BUFFER));
+    } else if (s->outgoing_keys != NULL && s->ui->outgoing != NULL) {
+        fprintf(stderr, "barnabas: closed before the record was produced\n");
+    }
+    key_scan_free(s->outgoing_keys);
+    record_producer_free(s->producer);
+    uv_close((uv_handle_t *)&s->redraw, NULL);
+}

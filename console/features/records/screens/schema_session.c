@@ -1,0 +1,57 @@
+#include "console/features/records/screens/schema_session.h"
+
+#include "console/features/records/formats/record_decoder.h"
+#include "console/features/records/formats/schema_text.h"
+#include "console/features/records/screens/record_session.h"
+
+static void cancel(struct schema_session *session)
+{
+    uv_timer_stop(&session->timer);
+    RELEASE_AND_NULL(record_decoder_free, session->decoder);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    schema_session_update(timer->data);
+}
+
+void schema_session_start(struct record_session *s, uv_loop_t *loop)
+{
+    uv_timer_init(loop, &s->schemas.timer);
+    s->schemas.timer.data = s;
+}
+
+void schema_session_update(struct record_session *s)
+{
+    struct schema_session *session = &s->schemas;
+    struct view *v = ui_view(s->ui);
+    if (!v->scope.shows_schemas || !v->schema.is_requested) {
+        cancel(session);
+    }
+    while (v->scope.shows_schemas && v->schema.next_part < MESSAGE_PART_COUNT) {
+        struct record_schema schema;
+        struct err_text error;
+        if (session->decoder == NULL) {
+            v->schema.is_requested = true;
+            session->decoder =
+                record_decoder_new(s->target.settings, v->scope.topic, s->timeout_ms);
+        }
+        enum err e = record_decoder_describe(session->decoder, v->message, v->schema.next_part,
+                                             (int64_t)uv_now(session->timer.loop), &schema, &error);
+        if (e == ERR_BUSY) {
+            uv_timer_start(&session->timer, on_timer, RECORD_DECODER_POLL_MS, 0);
+            return;
+        }
+        schema_text_append(&schema, v->schema.next_part++, e == ERR_NONE ? NULL : error.text,
+                           &v->schema.text);
+        view_reload(v);
+        record_session_request_redraw(s);
+    }
+    cancel(session);
+}
+
+void schema_session_stop(struct record_session *s)
+{
+    cancel(&s->schemas);
+    uv_close((uv_handle_t *)&s->schemas.timer, NULL);
+}

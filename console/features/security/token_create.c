@@ -1,0 +1,159 @@
+/* Creates a delegation token. The outcome names only its id; `token export` prints the password. */
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/create_delegation_token.h"
+#include "console/base/advice.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/core/snapshot/security.h"
+#include "console/features/kinds.h"
+#include "console/features/security/token_lookup.h"
+#include "console/features/settings/resource_requests.h"
+
+enum { ID_BYTES = 100, NAME_BYTES_MAX = 4096 };
+
+struct creation {
+    struct token_target target;
+    char id[ID_BYTES]; /* From the response. */
+    const char *owner; /* A user name, or NULL for the console's user. */
+    const char **renewers;
+    int renewer_count;
+    int64_t lifetime_ms; /* -1 for the longest that the cluster allows. */
+};
+
+/* Returns what follows "KEY=" in `word`, or NULL. */
+static const char *value_of(const char *word, const char *key)
+{
+    size_t size = strlen(key);
+    bool matches = strncmp(word, key, size) == 0 && word[size] == '=' && word[size + 1] != '\0';
+    return matches && strlen(word) < NAME_BYTES_MAX ? word + size + 1 : NULL;
+}
+
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    struct creation *c = spec->data;
+    enum err e = ERR_NONE;
+    c->lifetime_ms = -1;
+    c->renewers = arena_array(&spec->arena, (size_t)spec->arg_count + 1, sizeof *c->renewers);
+    for (int i = 0; e == ERR_NONE && i < spec->arg_count; i++) {
+        const char *word = arena_strdup(&spec->arena, spec->args[i]);
+        if (value_of(word, "owner") != NULL && c->owner == NULL) {
+            c->owner = security_user_name(value_of(word, "owner"));
+        } else if (value_of(word, "renewer") != NULL) {
+            c->renewers[c->renewer_count++] = security_user_name(value_of(word, "renewer"));
+        } else if (value_of(word, "lifetime") != NULL && c->lifetime_ms < 0) {
+            e = token_lookup_parse_duration(value_of(word, "lifetime"), &c->lifetime_ms, text);
+        } else {
+            err_set(text, "%.100s: expected one owner=NAME, renewer=NAME or one lifetime=DURATION",
+                    word);
+            e = ERR_INVALID;
+        }
+    }
+    return e;
+}
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    token_lookup_query(q, spec, m);
+    resource_requests_query_number(q, m, "delegation.token.max.lifetime.ms",
+                                   &((struct token_lookup *)q->data)->limit_ms);
+}
+
+static bool plan_creation(struct action_plan *plan, const struct action_spec *spec,
+                          UNUSED const struct model *m, UNUSED struct err_text *text)
+{
+    const struct creation *c = spec->data;
+    const char *owner = text_or(c->owner, "this user");
+    action_resource_begin(plan, 1);
+    action_resource_row(plan, arena_printf(&plan->arena, "token of %s", owner), NULL, "created");
+    text_add(plan->title, "Create a delegation token for %s", TEXT_SAFE(owner));
+    plan->created = c->id; /* The response fills it in. */
+    char *renewers = action_add_detail(plan, "renewers");
+    text_add(renewers, "the owner");
+    for (int i = 0; i < c->renewer_count; i++) {
+        text_add(renewers, ", %s", TEXT_SAFE(c->renewers[i]));
+    }
+    token_lookup_add_duration(plan, spec, "lifetime", c->lifetime_ms);
+    PLAN_ALLOW(plan, "Any client with the token will have all the rights of its owner.");
+    return true;
+}
+
+static void append_principal(struct bytes *out, const char *option, const char *name)
+{
+    LOCAL_ARENA(arena);
+    kafka_command_option(out, option, arena_printf(&arena, SECURITY_USER_PREFIX "%s", name));
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    const struct creation *c = a->spec.data;
+    kafka_command_begin(out, a, "kafka-delegation-tokens.sh");
+    bytes_printf(out, " --create --max-life-time-period %" PRId64, c->lifetime_ms);
+    if (c->owner != NULL) {
+        append_principal(out, "--owner-principal", c->owner);
+    }
+    for (int i = 0; i < c->renewer_count; i++) {
+        append_principal(out, "--renewer-principal", c->renewers[i]);
+    }
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    const struct creation *c = r->data = a->spec.data;
+    ADMIN_BODY(r, create_delegation_token_request, body);
+    if (c->owner != NULL) {
+        body->owner_principal_type = wire_str("User");
+        body->owner_principal_name = wire_str(c->owner);
+    }
+    ADMIN_ARRAY(r, body->renewers, c->renewer_count);
+    for (int i = 0; i < c->renewer_count; i++) {
+        body->renewers.items[i].principal_type = wire_str("User");
+        body->renewers.items[i].principal_name = wire_str(c->renewers[i]);
+    }
+    body->max_lifetime_ms = c->lifetime_ms;
+    admin_request_send(r, cluster_any(), WIRE_CREATE_DELEGATION_TOKEN, INT16_MAX, body);
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct create_delegation_token_response *response = body;
+    struct creation *c = r->data;
+    if (response->error_code == KAFKA_NONE) {
+        snprintf(c->id, sizeof c->id, "%.*s", (int)response->token_id.size,
+                 response->token_id.data);
+        c->target.id = c->id;
+    }
+    admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
+}
+
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+{
+    return token_lookup_describe(a, now) != NULL;
+}
+
+static void describe_success(const struct action *a, char headline[TEXT_MAX])
+{
+    const char *id = ((const struct creation *)a->spec.data)->id;
+    text_add(headline,
+             "Created delegation token %s. `barnabas token export %s` prints its login settings.",
+             TEXT_SAFE(id), ADVICE_NAME(id));
+}
+
+ACTION_KIND(action_token_create) = {
+    .name = "token-create",
+    .data_size = sizeof(struct creation),
+    .parse = parse,
+    .query = query,
+    .plan = plan_creation,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: create",
+    .send = send_request,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "token",
+    .done = describe_success,
+    .failed = "Creating the token failed",
+    .api = "CreateDelegationToken",
+    .unknown = "Look for the token with `barnabas token list` before you create another.",
+    .advice = token_lookup_advice,
+    .irreversible = "remove the token with `token delete`",
+};

@@ -1,0 +1,47 @@
+/* Removes a delegation token. */
+#include "common/wire/messages/expire_delegation_token.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/features/kinds.h"
+#include "console/features/security/token_lookup.h"
+
+static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,
+                         UNUSED const struct model *m, struct err_text *text)
+{
+    text_add(plan->notice, "New logins with the token will fail. Open sessions will continue.");
+    return token_lookup_plan(plan, spec, "Expire", NULL, text) != NULL;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    kafka_command_begin(out, a, "kafka-delegation-tokens.sh");
+    bytes_printf(out, " --expire --expiry-time-period -1 --hmac PASSWORD");
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct expire_delegation_token_request body = {token_lookup_hmac(r, a), -1};
+    admin_request_send(r, cluster_any(), WIRE_EXPIRE_DELEGATION_TOKEN, INT16_MAX,
+                       arena_dup(&r->arena, &body, sizeof body));
+}
+
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+{
+    return token_lookup_describe(a, now) == NULL;
+}
+
+ACTION_KIND(action_token_expire) = {
+    .name = "token-expire",
+    .data_size = sizeof(struct token_target),
+    .parse = token_lookup_parse,
+    .query = token_lookup_query,
+    .plan = plan_removal,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: expire",
+    .send = send_request,
+    .verify = verify,
+    .state_label = "token",
+    .failed = "Expiring the token failed",
+    .api = "ExpireDelegationToken",
+    .advice = token_lookup_advice,
+    .irreversible = "a removed token cannot be restored; create another",
+};

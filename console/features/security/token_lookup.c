@@ -1,0 +1,108 @@
+#include "console/features/security/token_lookup.h"
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_delegation_token.h"
+#include "console/base/time_format.h"
+#include "console/base/units.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/poller/responses/tokens.h"
+
+enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
+{
+    ((struct token_target *)spec->data)->id = arena_strdup(&spec->arena, spec->args[0]);
+    return ERR_NONE;
+}
+
+enum err token_lookup_parse_duration(const char *word, int64_t *out_ms, struct err_text *text)
+{
+    if (!text_parse_duration(word, out_ms) || *out_ms <= 0) {
+        return ERR_FAIL(text, ERR_INVALID, "%.100s: expected a duration such as 12h or 3d", word);
+    }
+    return ERR_NONE;
+}
+
+static void read_listing(struct action_query *q, const void *body, void *item)
+{
+    const struct describe_delegation_token_response *response = body;
+    struct token_lookup *lookup = item;
+    if (response->error_code != KAFKA_NONE) {
+        tokens_describe_absence(response->error_code, "", &q->error);
+        return;
+    }
+    const struct describe_delegation_token_response_token *found =
+        lookup->id != NULL ? tokens_find(response, lookup->id) : NULL;
+    if (found != NULL) {
+        lookup->is_found = true;
+        lookup->token = tokens_read(&q->arena, found);
+        lookup->hmac = (struct wire_bytes){
+            arena_dup(&q->arena, found->hmac.data, (size_t)found->hmac.size), found->hmac.size};
+    }
+}
+
+void token_lookup_query(struct action_query *q, const struct action_spec *spec,
+                        UNUSED const struct model *m)
+{
+    /* A request for no tokens still shows whether the user may use them. */
+    static const struct describe_delegation_token_request none = {.owners.count = 0};
+    const char *id = ((const struct token_target *)spec->data)->id;
+    struct token_lookup *lookup = q->data = arena_alloc(&q->arena, sizeof *lookup);
+    lookup->id = id != NULL ? arena_strdup(&q->arena, id) : NULL;
+    action_query_send(q, cluster_any(), WIRE_DESCRIBE_DELEGATION_TOKEN, INT16_MAX,
+                      id != NULL ? &tokens_request_all : &none, read_listing, lookup);
+}
+
+const char *token_lookup_advice(enum kafka_error code)
+{
+    const char *explanation = tokens_explain_error(code);
+    return explanation != NULL ? explanation : action_resource_advice(code);
+}
+
+const struct model_token *token_lookup_plan(struct action_plan *plan,
+                                            const struct action_spec *spec, const char *verb,
+                                            const char *to, struct err_text *text)
+{
+    const struct token_lookup *lookup = spec->queried;
+    const struct model_token *token = &lookup->token;
+    if (!lookup->is_found) {
+        tokens_describe_absence(KAFKA_NONE, lookup->id, text);
+        return NULL;
+    }
+    action_resource_begin(plan, 1);
+    const char *expiry = time_format_local(token->expires_ms, action_add_detail(plan, "expires"));
+    action_resource_row(plan, token->id, arena_printf(&plan->arena, "expires %s", expiry), to);
+    text_add(plan->title, "%s delegation token %s", verb, TEXT_SAFE(token->id));
+    text_sanitize(token->owner, action_add_detail(plan, "owner"));
+    plan->possible = true;
+    return token;
+}
+
+void token_lookup_add_duration(struct action_plan *plan, const struct action_spec *spec,
+                               const char *label, int64_t wanted_ms)
+{
+    int64_t limit_ms = ((const struct token_lookup *)spec->queried)->limit_ms;
+    if (limit_ms > 0 && (wanted_ms < 0 || wanted_ms > limit_ms)) {
+        PLAN_DETAIL(plan, label, "%s (the cluster's longest)", TEXT_AGE(limit_ms));
+    } else {
+        PLAN_DETAIL(plan, label, "%s",
+                    wanted_ms > 0 ? TEXT_AGE(wanted_ms)
+                                  : "the cluster's longest, which this user may not read");
+    }
+}
+
+struct wire_bytes token_lookup_hmac(struct admin_request *r, const struct action *a)
+{
+    struct wire_bytes hmac = ((const struct token_lookup *)a->spec.queried)->hmac;
+    return (struct wire_bytes){arena_dup(&r->arena, hmac.data, (size_t)hmac.size), hmac.size};
+}
+
+const struct model_token *token_lookup_describe(const struct action *a, char now[TEXT_MAX])
+{
+    const struct token_lookup *lookup = a->spec.queried;
+    if (!lookup->is_found) {
+        text_add(now, "the token is not listed");
+        return NULL;
+    }
+    text_add(now, "the token expires at %s",
+             time_format_local(lookup->token.expires_ms, TEXT_BUFFER));
+    return &lookup->token;
+}

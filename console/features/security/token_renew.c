@@ -1,0 +1,102 @@
+/* Moves the expiry of a delegation token, within the cluster's limits. */
+
+#include "common/wire/messages/renew_delegation_token.h"
+#include "console/base/time_format.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/core/poller/responses/tokens.h"
+#include "console/features/kinds.h"
+#include "console/features/security/token_lookup.h"
+#include "console/features/settings/resource_requests.h"
+
+struct renewal {
+    struct token_target target;
+    int64_t period_ms;  /* -1 for the longest that the cluster allows. */
+    int64_t expires_ms; /* From the response. */
+};
+
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    struct renewal *renewal = spec->data;
+    renewal->period_ms = -1;
+    enum err e = token_lookup_parse(spec, text);
+    return e == ERR_NONE && spec->arg_count > 1
+               ? token_lookup_parse_duration(spec->args[1], &renewal->period_ms, text)
+               : e;
+}
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    token_lookup_query(q, spec, m);
+    resource_requests_query_number(q, m, "delegation.token.expiry.time.ms",
+                                   &((struct token_lookup *)q->data)->limit_ms);
+}
+
+static bool plan_renewal(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, struct err_text *text)
+{
+    const struct renewal *renewal = spec->data;
+    const struct model_token *token = token_lookup_plan(plan, spec, "Renew", "renewed", text);
+    if (token == NULL) {
+        return false;
+    }
+    token_lookup_add_duration(plan, spec, "renew for", renewal->period_ms);
+    time_format_local(token->max_ms, action_add_detail(plan, "at the latest"));
+    if (renewal->period_ms > 0 && renewal->period_ms < token->expires_ms - model_now_ms(m)) {
+        text_add(plan->notice, "The token will expire sooner than it does now.");
+    }
+    return true;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    kafka_command_begin(out, a, "kafka-delegation-tokens.sh");
+    bytes_printf(out, " --renew --renew-time-period %" PRId64 " --hmac PASSWORD",
+                 ((const struct renewal *)a->spec.data)->period_ms);
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct renewal *renewal = r->data = a->spec.data;
+    struct renew_delegation_token_request body = {token_lookup_hmac(r, a), renewal->period_ms};
+    admin_request_send(r, cluster_any(), WIRE_RENEW_DELEGATION_TOKEN, INT16_MAX,
+                       arena_dup(&r->arena, &body, sizeof body));
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct renew_delegation_token_response *response = body;
+    ((struct renewal *)r->data)->expires_ms = tokens_bounded_time(response->expiry_timestamp_ms);
+    admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
+}
+
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_token *token = token_lookup_describe(a, now);
+    return token != NULL && token->expires_ms == ((const struct renewal *)a->spec.data)->expires_ms;
+}
+
+/* The cluster may have granted less than was asked for. */
+static void describe_success(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Renewed the token until %s.",
+             time_format_local(((const struct renewal *)a->spec.data)->expires_ms, TEXT_BUFFER));
+}
+
+ACTION_KIND(action_token_renew) = {
+    .name = "token-renew",
+    .data_size = sizeof(struct renewal),
+    .parse = parse,
+    .query = query,
+    .plan = plan_renewal,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: renew",
+    .send = send_request,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "token",
+    .done = describe_success,
+    .failed = "Renewing the token failed",
+    .api = "RenewDelegationToken",
+    .advice = token_lookup_advice,
+    .irreversible = "renew the token again for the period that you want",
+};

@@ -1,0 +1,139 @@
+/* `user block` and `user unblock`. They end when every node has applied the change. */
+
+#include "common/wire/messages/block_principal.h"
+#include "common/wire/messages/list_blocked_principals.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/change_entry.h"
+#include "console/core/engine/consequences.h"
+#include "console/core/text/security_syntax.h"
+#include "console/features/kinds.h"
+
+enum { CONFIRMATION_TIMEOUT_MS = 5000 };
+
+static enum err parse(struct action_spec *spec, UNUSED struct err_text *text)
+{
+    *(const char **)spec->data =
+        arena_printf(&spec->arena, SECURITY_USER_PREFIX "%s",
+                     security_unescape(&spec->arena, security_user_name(spec->args[0])));
+    return ERR_NONE;
+}
+
+static void read_blocks(struct action_query *q, const void *response, UNUSED void *item)
+{
+    q->data =
+        restore_api_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
+}
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    static const struct list_blocked_principals_request all = {0};
+    (void)spec, (void)m;
+    action_query_send(q, cluster_any(), WIRE_LIST_BLOCKED_PRINCIPALS, 0, &all, read_blocks, NULL);
+}
+
+static const char *block_state_of(const struct action_spec *spec)
+{
+    const struct list_blocked_principals_response *list = spec->queried;
+    return ARRAY_ANY(p, list->principals.items, list->principals.count,
+                     wire_str_is(p->name, *(const char **)spec->data))
+               ? "blocked"
+               : "not blocked";
+}
+
+/* A misspelt name would be blocked successfully, and leave the intended user connected. */
+static void warn_if_user_unknown(struct action_plan *plan, const struct model *m,
+                                 const char *principal)
+{
+    bool is_waiting = false;
+    for (int kind = 0; kind <= SECURITY_QUOTA; kind++) {
+        const struct model_part *part = &m->parts[security_kinds[kind].part];
+        if (security_of_principal(m->security.entries[kind], principal).count > 0) {
+            return;
+        }
+        is_waiting |= part->state != MODEL_READ && part->error == NULL;
+    }
+    plan->pending = is_waiting;
+    plan->possible = !is_waiting;
+    PLAN_NOTE(plan, "%s",
+              is_waiting
+                  ? "Waiting for the list of users."
+                  : "Check the spelling: no visible SCRAM user, ACL or quota has this name.");
+}
+
+static bool plan_block(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, UNUSED struct err_text *text)
+{
+    const char *principal = *(const char **)spec->data;
+    bool blocks = spec->ops == &action_user_block;
+    const char *wanted = blocks ? "blocked" : "not blocked";
+    action_resource_begin(plan, 1);
+    action_resource_row(plan, principal, block_state_of(spec), wanted);
+    text_add(plan->title, "%s %s", blocks ? "Block" : "Unblock", TEXT_SAFE(principal));
+    plan->possible = plan->needs_verification = true;
+    if (str_equal(block_state_of(spec), wanted)) {
+        text_add(plan->notice, "The user is %s now, so this only checks the nodes.", wanted);
+        plan->irreversible = "it changes nothing";
+    } else {
+        text_add(plan->notice,
+                 "%s passwords, certificates and tokens, including the tokens that it "
+                 "requested for others.",
+                 blocks ? "Every node will close the user's connections, and refuse its"
+                        : "Every node will again accept the user's");
+    }
+    if (blocks) {
+        PLAN_EFFECT(plan, EFFECT_USES_PRINCIPAL, .name = principal);
+        warn_if_user_unknown(plan, m, principal);
+    }
+    return true;
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct block_principal_request body = {wire_str(a->plan.rows->topic),
+                                           a->spec.ops == &action_user_unblock, r->validate_only};
+    admin_request_send(r, cluster_any(), WIRE_BLOCK_PRINCIPAL, 0,
+                       arena_dup(&r->arena, &body, sizeof body));
+}
+
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+{
+    const struct list_blocked_principals_response *list = a->spec.queried;
+    int count = list->unconfirmed_nodes.count;
+    text_add(now, "the user is %s%s", block_state_of(&a->spec),
+             count > 0 ? ", but these nodes have not confirmed it: "
+             : str_equal(block_state_of(&a->spec), "blocked") ? " on every node"
+                                                              : " on any node");
+    action_brokers_list(now, (struct action_brokers){list->unconfirmed_nodes.items, count});
+    return count == 0 && str_equal(block_state_of(&a->spec), a->plan.rows->to_text);
+}
+
+static enum batch_step await_nodes(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    batch_mark_rows(a, ACTION_ROW_DONE);
+    return verify(a, m, why)                                        ? BATCH_STEP_END
+           : m->taken_ms - a->response_ms < CONFIRMATION_TIMEOUT_MS ? BATCH_STEP_WAIT
+                                                                    : BATCH_STEP_STOP;
+}
+
+static enum err replan_block(struct action_spec *spec, struct err_text *text)
+{
+    if (spec->entry->row_count != 1) {
+        return ERR_FAIL(text, ERR_CORRUPT, "the change entry does not name one user");
+    }
+    bool blocks = (spec->ops == &action_user_block) != spec->undo;
+    *(const char **)action_spec_set_kind(spec, blocks ? &action_user_block : &action_user_unblock) =
+        spec->entry->rows->topic;
+    return ERR_NONE;
+}
+
+#define BLOCKING                                                                                   \
+    .data_size = sizeof(const char *), .parse = parse, .query = query, .plan = plan_block,         \
+    .send = send_request, .can_validate = true, .advance = await_nodes, .verify = verify,          \
+    .state_label = "now", .failed = "Request failed", .api = "BlockPrincipal",                     \
+    .advice = action_common_advice,                                                                \
+    .lasting_effect = "what the user was allowed or denied in the meantime", .undo = replan_block, \
+    .resume = replan_block
+
+ACTION_KIND(action_user_block) = {BLOCKING, .name = "user-block",
+                                  .needs.parts = SECURITY_ENTRY_PARTS};
+ACTION_KIND(action_user_unblock) = {BLOCKING, .name = "user-unblock"};

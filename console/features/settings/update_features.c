@@ -1,0 +1,237 @@
+/* Raises or lowers the cluster's feature levels (KIP-584, KIP-778). The controller checks that all
+ * nodes support a level, and refuses a downgrade that would lose metadata. */
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/update_features.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/change_entry.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/core/engine/undo.h"
+#include "console/features/kinds.h"
+
+enum { UPGRADE = 1, SAFE_DOWNGRADE = 2 }; /* FeatureUpdate.UpgradeType */
+
+struct requested_level {
+    const char *name;
+    int32_t level;
+};
+
+struct feature_update {
+    bool upgrades;
+    struct requested_level *items; /* For an undo, one for each row of the change entry. */
+    int count;
+};
+
+static const struct action_ops update_features;
+
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    bool upgrades = spec->ops == &action_upgrade_feature;
+    struct feature_update *u = action_spec_set_kind(spec, &update_features);
+    *u = (struct feature_update){
+        upgrades, arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *u->items),
+        spec->arg_count};
+    for (int i = 0; i < spec->arg_count; i++) {
+        char *level = arena_strdup(&spec->arena, spec->args[i]);
+        u->items[i].name = strsep(&level, "=");
+        if (level == NULL || spec->args[i][0] == '=' ||
+            action_parse_number(level, "", 0, INT16_MAX, &u->items[i].level, text) != ERR_NONE) {
+            err_set(text, "%.300s: expected FEATURE=LEVEL, such as group.version=1", spec->args[i]);
+            return ERR_INVALID;
+        }
+        for (int k = 0; k < i; k++) {
+            if (strcmp(u->items[k].name, u->items[i].name) == 0) {
+                err_set(text, "feature %.300s is given twice", u->items[i].name);
+                return ERR_INVALID;
+            }
+        }
+    }
+    return ERR_NONE;
+}
+
+static int32_t level_of(const char *text)
+{
+    return text == NULL ? 0 : (int32_t)strtol(text, NULL, 10);
+}
+
+static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
+{
+    struct feature_update *u = spec->data;
+    u->count = spec->entry->row_count;
+    u->items = arena_array(&spec->arena, (size_t)u->count + 1, sizeof *u->items);
+    for (int i = 0; i < u->count; i++) {
+        const struct action_row *row = &spec->entry->rows[i];
+        u->items[i] = (struct requested_level){row->topic, level_of(row->from_text)};
+        u->upgrades = u->upgrades || level_of(row->from_text) > level_of(row->to_text);
+    }
+    return ERR_NONE;
+}
+
+static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX])
+{
+    return action_cluster_fresh(spec, m, since_ms, why) && m->features_read_ms >= MAX(since_ms, 1);
+}
+
+static int32_t current_level(const struct model *m, const char *name)
+{
+    const struct model_feature *f = model_find_feature(m, name);
+    return f == NULL ? 0 : f->level;
+}
+
+/* Adds a row, and explains in the plan's notice if the level cannot be set. */
+static void add_feature(struct action_plan *plan, const struct model *m, bool upgrades,
+                        const struct requested_level *to)
+{
+    const struct model_feature *f = model_find_feature(m, to->name);
+    int32_t level = current_level(m, to->name);
+    struct action_row *row =
+        action_resource_row(plan, to->name, arena_printf(&plan->arena, "%d", (int)level),
+                            arena_printf(&plan->arena, "%d", (int)to->level));
+    char *name = TEXT_SAFE(to->name);
+    if (f == NULL) {
+        PLAN_NOTE(plan,
+                  "Cannot change %s: the brokers do not have this feature; see `barnabas cluster "
+                  "describe --features`.",
+                  name);
+    } else if (level == to->level) {
+        row->skip_reason = "unchanged";
+        plan->change_count--;
+    } else if (to->level < f->min_level || to->level > f->max_level) {
+        PLAN_NOTE(plan, "Cannot change %s: the brokers support levels %d to %d.", name,
+                  (int)f->min_level, (int)f->max_level);
+    } else if ((to->level > level) != upgrades) {
+        PLAN_NOTE(plan, "Cannot change %s: its level is %d, so use %s.", name, (int)level,
+                  upgrades ? "`cluster alter --downgrade-feature`"
+                           : "`cluster alter --upgrade-feature`");
+    }
+}
+
+static void add_warnings(struct action_plan *plan, bool upgrades)
+{
+    for (int i = 0; upgrades && i < plan->row_count; i++) {
+        const char *name = plan->rows[i].topic;
+        if (plan->rows[i].skip_reason == NULL &&
+            (strcmp(name, "metadata.version") == 0 || strcmp(name, "kraft.version") == 0)) {
+            plan->irreversible = "the controller does not lower metadata.version or kraft.version";
+            PLAN_NOTE(plan, "Nodes whose version does not support this %s will no longer start.",
+                      name);
+        }
+    }
+    if (!upgrades) {
+        text_add(plan->notice, "Clients that depend on the current levels will fail.");
+    }
+    if (!upgrades || plan->irreversible != NULL) {
+        text_format(plan->confirm_name, "cluster");
+    }
+}
+
+static bool plan_update(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, UNUSED struct err_text *text)
+{
+    const struct feature_update *u = spec->data;
+    text_add(plan->title, "%s features", u->upgrades ? "Upgrade" : "Downgrade");
+    if (m->features_read_ms == 0) {
+        PLAN_WAIT(plan, "Waiting for the feature levels.");
+        return true;
+    }
+    action_resource_begin(plan, u->count + 1);
+    for (int i = 0; i < u->count; i++) {
+        if (!spec->undo || undo_restores_text(plan, &spec->entry->rows[i],
+                                              TEXT_NUMBER(current_level(m, u->items[i].name)))) {
+            add_feature(plan, m, u->upgrades, &u->items[i]);
+        }
+    }
+    if (plan->notice[0] == '\0' && plan->change_count == 0) {
+        PLAN_NOTHING_TO_DO(plan, "the features already have these levels.");
+    } else if (plan->notice[0] == '\0') {
+        plan->possible = true;
+        add_warnings(plan, u->upgrades);
+    }
+    return true;
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    text_add(out, "level %s %s%s", row->from_text, row->skip_reason != NULL ? "(unchanged)" : "-> ",
+             row->skip_reason != NULL ? "" : row->to_text);
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    const struct feature_update *u = a->spec.data;
+    kafka_command_begin(out, a, "kafka-features.sh");
+    bytes_printf(out, " %s", u->upgrades ? "upgrade" : "downgrade");
+    for (int i = 0; i < a->plan.row_count; i++) {
+        if (a->plan.rows[i].skip_reason == NULL) {
+            kafka_command_option(out, "--feature", a->plan.rows[i].topic);
+            bytes_printf(out, "=%s", a->plan.rows[i].to_text);
+        }
+    }
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    const struct feature_update *u = a->spec.data;
+    struct update_features_request *body = arena_alloc(&r->arena, sizeof *body);
+    struct update_features_request_feature_update *to =
+        ADMIN_ARRAY(r, body->feature_updates, a->plan.change_count);
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        if (row->skip_reason == NULL) {
+            *to++ = (struct update_features_request_feature_update){
+                .feature = wire_str(row->topic),
+                .max_version_level = (int16_t)level_of(row->to_text),
+                .upgrade_type = u->upgrades ? UPGRADE : SAFE_DOWNGRADE};
+        }
+    }
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->validate_only = r->validate_only;
+    admin_request_send(r, cluster_any(), WIRE_UPDATE_FEATURES, INT16_MAX, body);
+}
+
+/* From version 2, all updates succeed or fail together, and the response lists none of them. */
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct update_features_response *response = body;
+    if (response->error_code != KAFKA_NONE || response->results.count <= 0) {
+        admin_request_set_result(r, response->error_code, response->error_message);
+        return;
+    }
+    FOR_EACH_ITEM(result, response->results) {
+        admin_request_add_result(r, result->feature, -1, result->error_code, result->error_message);
+    }
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    int matching = 0;
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        int32_t level = current_level(m, row->topic);
+        text_add(now, "%s%s=%d", i == 0 ? "" : ", ", TEXT_SAFE(row->topic), (int)level);
+        matching += level == level_of(row->to_text);
+    }
+    return matching == a->plan.row_count;
+}
+
+static const struct action_ops update_features = {
+    .name = "features",
+    .data_size = sizeof(struct feature_update),
+    .needs = {.parts = 1u << MODEL_SETTINGS, .features = true},
+    .is_fresh = is_fresh,
+    .plan = plan_update,
+    .row = format_row,
+    .kafka_command = kafka_command,
+    .send = send_request,
+    .read_response = read_response,
+    .can_validate = true,
+    .verify = verify,
+    .state_label = "levels",
+    .failed = "The feature update failed",
+    .api = "UpdateFeatures",
+    .undo = undo,
+};
+ACTION_REGISTER(update_features);
+
+const struct action_ops action_upgrade_feature = {.parse = parse};
+const struct action_ops action_downgrade_feature = {.parse = parse};

@@ -1,0 +1,1 @@
+feature(USES feature_settings regex)

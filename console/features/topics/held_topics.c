@@ -1,0 +1,103 @@
+#include "console/features/topics/held_topics.h"
+
+#include "common/wire/messages/alter_deleted_topic.h"
+#include "common/wire/messages/list_deleted_topics.h"
+#include "console/base/time_format.h"
+#include "console/client/admin_client.h"
+
+enum { STRANDED_NAMES_BYTES = 120 };
+
+static void read_listing(struct action_query *q, const void *response, UNUSED void *item)
+{
+    q->data = restore_api_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
+}
+
+void held_topics_query(struct action_query *q, const struct action_spec *spec,
+                       UNUSED const struct model *m)
+{
+    q->is_optional = spec->broker != MODEL_NO_BROKER;
+    struct list_deleted_topics_request body = {.name = WIRE_STR_NULL,
+                                               .includes_backups = !q->is_optional,
+                                               .includes_purges =
+                                                   str_equal(spec->ops->name, "topic-purge"),
+                                               .leaving_broker_id = spec->broker};
+    if (body.includes_purges) {
+        body.finished_purge_of = wire_str(arena_strdup(&q->arena, spec->topic));
+    }
+    action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0,
+                      arena_dup(&q->arena, &body, sizeof body), read_listing, NULL);
+}
+
+bool held_topics_explain_stranded(const struct list_deleted_topics_response *held, int32_t broker,
+                                  char out[TEXT_MAX])
+{
+    char *names = TEXT_BUFFER;
+    int count = 0;
+    int named = 0;
+    FOR_EACH_ITEM(t, held->topics) {
+        count += t->stranded_partition_count > 0;
+        if (t->stranded_partition_count > 0 &&
+            (named == 0 || strlen(names) + (size_t)t->name.size < STRANDED_NAMES_BYTES)) {
+            text_add(names, "%s%.*s", named++ > 0 ? ", " : "", (int)t->name.size, t->name.data);
+        }
+    }
+    if (count > 0) {
+        text_add(out,
+                 "%sWithout broker %d, %d held topic%s cannot be fully undeleted: %s%s. Undelete "
+                 "or purge first, or let the hold expire.",
+                 out[0] != '\0' ? " " : "", (int)broker, count, text_plural(count),
+                 TEXT_SAFE(names), named < count ? ", ..." : "");
+    }
+    return count > 0;
+}
+
+bool held_topics_warn_stranded(const struct action_spec *spec, char out[TEXT_MAX])
+{
+    const struct list_deleted_topics_response *held = spec->queried;
+    if (spec->ops->query == NULL) {
+        return false;
+    }
+    if (held == NULL ||
+        ARRAY_ANY(t, held->topics.items, held->topics.count, t->stranded_partition_count < 0)) {
+        text_add(out, "%sHeld topics may need broker %d; see `barnabas topic list --deleted`.",
+                 out[0] != '\0' ? " " : "", (int)spec->broker);
+        return true;
+    }
+    return held_topics_explain_stranded(held, spec->broker, out);
+}
+
+char *held_topics_describe(const struct list_deleted_topics_response_topic *t, char out[TEXT_MAX])
+{
+    if (t->deleted_ms == 0) {
+        text_add(out, "id %s, not held", UUID_TEXT(&t->topic_id));
+        return out;
+    }
+    text_add(out, "id %s, deleted %s, %d partition%s, %s", UUID_TEXT(&t->topic_id),
+             time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
+             text_plural(t->partition_count),
+             t->expires_ms == 0 ? "only restore points"
+                                : TEXT_FORMAT("%d lost", (int)t->lost_partition_count));
+    return out;
+}
+
+void held_topics_format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    text_add(out, "%s", row->from_text);
+}
+
+/* Sends the rows one at a time, because a response does not name its topic. */
+void held_topics_send_next(struct admin_request *r, const void *previous)
+{
+    const struct alter_deleted_topic_response *response = previous;
+    struct alter_deleted_topic_request *body = r->data;
+    if (response != NULL) {
+        admin_request_add_row_result(r, r->result_count, response->error_code,
+                                     response->error_message);
+    }
+    if (r->result_count < r->plan->row_count) {
+        body->topic_id = r->plan->rows[r->result_count].topic_id;
+        struct client_request request = admin_request_prepare(r, WIRE_ALTER_DELETED_TOPIC, body);
+        request.min_version = 1; /* A broker that has only version 0 ignores the options. */
+        admin_client_send(r->client, cluster_any(), &request);
+    }
+}

@@ -1,0 +1,157 @@
+/* Creates a topic. */
+
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/early_response.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/core/snapshot/state_topics.h"
+#include "console/features/kinds.h"
+#include "console/features/settings/resource_requests.h"
+
+static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,
+                        struct err_text *text)
+{
+    *out = -1;
+    return strcmp(word, "-1") == 0 ||
+           action_parse_number(word, what, 1, max, out, text) == ERR_NONE;
+}
+
+static const struct action_ops create_with_defaults;
+
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    struct resource_change *t = spec->data;
+    int first_config = 1;
+    while (first_config < spec->arg_count && first_config < 3 &&
+           strchr(spec->args[first_config], '=') == NULL) {
+        first_config++;
+    }
+    if (action_spec_set_topic(spec, spec->args[0], text) != ERR_NONE ||
+        !parse_count(first_config > 1 ? spec->args[1] : "-1", "a partition count",
+                     ACTION_MAX_PARTITIONS, &t->partitions, text) ||
+        !parse_count(first_config > 2 ? spec->args[2] : "-1", "a replication factor", 100,
+                     &t->replicas, text)) {
+        return ERR_INVALID;
+    }
+    if (t->partitions < 0 || t->replicas < 0) {
+        spec->ops = &create_with_defaults;
+    }
+    return config_list_parse(&t->configs, &spec->arena, spec->args + first_config,
+                             spec->arg_count - first_config, false, text);
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    config_list_poll_scope(&((const struct resource_change *)spec->data)->configs, scope);
+}
+
+static void query_defaults(struct action_query *q, const struct action_spec *spec,
+                           UNUSED const struct model *m)
+{
+    struct resource_change topic = *(const struct resource_change *)spec->data;
+    topic.name = spec->topic;
+    q->data = arena_alloc(&q->arena, sizeof topic);
+    q->is_optional = true; /* The creation itself reports what is wrong. */
+    resource_requests_query_counts(q, &topic, q->data);
+}
+
+/* Adds a count that was given, or else the controller's default, and returns it or -1. */
+static int32_t add_count(struct action_plan *plan, const char *label, const char *unit,
+                         int32_t given, int32_t fallback)
+{
+    int32_t count = given > 0 ? given : fallback;
+    if (count > 0) {
+        PLAN_DETAIL(plan, label, "%d%s%s", (int)count, unit, given > 0 ? "" : " (the default)");
+    } else {
+        PLAN_DETAIL(plan, label, "the default, which the cluster has not reported");
+    }
+    return count;
+}
+
+static bool is_legal(const char *topic)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    return topic[strspn(topic, letters)] == '\0' && strcmp(topic, ".") != 0 &&
+           strcmp(topic, "..") != 0;
+}
+
+static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, UNUSED struct err_text *text)
+{
+    const struct resource_change *t = spec->data;
+    action_resource_begin(plan, 1);
+    text_add(plan->title, "Create topic %s", TEXT_SAFE(spec->topic));
+    plan->created = arena_strdup(&plan->arena, spec->topic);
+    const struct resource_change *defaults = spec->queried != NULL ? spec->queried : t;
+    int32_t partitions = add_count(plan, "partitions", "", t->partitions, defaults->partitions);
+    int32_t replicas =
+        add_count(plan, "replicas", " per partition", t->replicas, defaults->replicas);
+    char *after = TEXT_FORMAT("%d partition%s", (int)partitions, text_plural(partitions));
+    action_resource_row(plan, spec->topic, NULL, partitions > 0 ? after : "default partitions");
+    char *list = t->configs.count > 0 ? action_add_detail(plan, "configs") : NULL;
+    for (int i = 0; i < t->configs.count; i++) {
+        text_add(list, "%s%s=", i == 0 ? "" : " ", TEXT_SAFE(t->configs.items[i].key));
+        text_add(list, "%s", TEXT_SAFE(t->configs.items[i].value));
+    }
+    if (!is_legal(spec->topic)) {
+        text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
+    } else if (model_find_topic(m, spec->topic) != NULL) {
+        text_add(plan->notice, "Cannot create the topic: it already exists.");
+    } else if (state_topics_find(spec->topic) != NULL) {
+        text_add(plan->notice, "Cannot create the topic: the brokers create it on first use, with "
+                               "the configs that keep its records.");
+    } else if (t->replicas > model_live_broker_count(m)) {
+        text_add(plan->notice,
+                 "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
+                 model_live_broker_count(m), text_plural(model_live_broker_count(m)));
+    } else if (config_list_check_tiering(&t->configs, m, plan)) {
+        plan->possible = true;
+        config_list_warn_min_isr(&t->configs, replicas, plan->notice);
+        if (ARRAY_ANY(c, t->configs.items, t->configs.count,
+                      early_response_is_enabled_by(c->key, c->value))) {
+            PLAN_NOTE(plan, EARLY_RESPONSE_WARNING);
+        }
+    }
+    return true;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    const struct resource_change *t = a->spec.data;
+    LOCAL_ARENA(scratch);
+    kafka_command_begin(out, a, "kafka-topics.sh");
+    kafka_command_option(out, "--create --topic", a->spec.topic);
+    if (t->partitions > 0) {
+        bytes_printf(out, " --partitions %d", (int)t->partitions);
+    }
+    if (t->replicas > 0) {
+        bytes_printf(out, " --replication-factor %d", (int)t->replicas);
+    }
+    FOR_EACH_ITEM(c, t->configs) {
+        kafka_command_option(out, "--config", arena_printf(&scratch, "%s=%s", c->key, c->value));
+    }
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct resource_change topic = *(const struct resource_change *)a->spec.data;
+    topic.name = a->spec.topic;
+    resource_requests_create_topics(r, &topic, 1);
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct resource_change *t = a->spec.data;
+    return action_verify_partition_count(m, a->spec.topic, t->partitions, now);
+}
+
+#define TOPIC_CREATE                                                                               \
+    .name = "topic-create", .data_size = sizeof(struct resource_change), .parse = parse,           \
+    .poll_scope = poll_scope, .plan = plan_create, .kafka_command = kafka_command,                 \
+    .confirm_hint = "y: create", .send = send_request, .can_validate = true, .verify = verify,     \
+    .state_label = "topic", .failed = "Topic creation failed", .api = "CreateTopics",              \
+    .irreversible = "the topic may already hold records; remove it with `topic delete`"
+
+ACTION_KIND(action_topic_create) = {TOPIC_CREATE};
+/* A command that omits a count first asks the controller for it. */
+static const struct action_ops create_with_defaults = {TOPIC_CREATE, .query = query_defaults};

@@ -1,0 +1,345 @@
+/* Deletes the records of a topic or partition that precede an offset or a time, by raising the log
+ * start offset (KIP-107). Each row holds a partition's old and new log start offset. */
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages/delete_records.h"
+#include "console/base/config_value.h"
+#include "console/base/time_format.h"
+#include "console/core/engine/action_ops.h"
+#include "console/core/engine/consequences.h"
+#include "console/core/engine/json_file.h"
+#include "console/core/engine/kafka_command.h"
+#include "console/core/engine/undo.h"
+#include "console/features/kinds.h"
+
+/* The first record to keep. If both values are MODEL_NONE, all records are deleted. */
+struct truncation {
+    int64_t offset;
+    int64_t time_ms;
+    struct json_file
+        file; /* If it has a path, it names the partitions and their offsets instead. */
+};
+
+static enum err parse(struct action_spec *spec, struct err_text *text)
+{
+    struct truncation *to = spec->data;
+    *to = (struct truncation){.offset = MODEL_NONE, .time_ms = MODEL_NONE};
+    if (spec->args[0][0] == '@') {
+        return json_file_read(spec->args[0] + 1, JSON_FILE_OFFSETS, &spec->arena, &to->file, text);
+    }
+    if (spec->arg_count > 1 && config_value_number(spec->args[1]) >= 0) {
+        to->offset = config_value_number(spec->args[1]);
+    } else if (spec->arg_count > 1 && strcmp(spec->args[1], "latest") != 0 &&
+               (!time_parse(spec->args[1], spec->now_ms, &to->time_ms) || to->time_ms <= 0)) {
+        err_set(text, "%.300s: expected latest, an offset, or a time such as " TIME_FORMAT_USAGE,
+                spec->args[1]);
+        return ERR_INVALID;
+    }
+    if (model_known(to->time_ms) && to->time_ms > spec->now_ms + TIME_TOLERANCE_MS) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%.100s is %s in the future; check its date and time zone, or use latest "
+                        "to delete all records",
+                        spec->args[1], TEXT_AGE(to->time_ms - spec->now_ms));
+    }
+    return action_spec_set_topic_or_partition(spec, spec->args[0], text);
+}
+
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+{
+    bool is_missing =
+        action_spec_split_topic(spec, m) && action_find_partition(spec, m, text) == NULL;
+    return is_missing ? ERR_NOT_FOUND : ERR_NONE;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    const struct truncation *to = spec->data;
+    scope->parts |= 1u << MODEL_SETTINGS;
+    FOR_EACH(e, to->file.entries, to->file.count) {
+        if (e == to->file.entries || strcmp(e->topic, e[-1].topic) != 0) {
+            poll_scope_add_settings(scope, e->topic, MODEL_NO_BROKER);
+            poll_scope_add_partition(scope, e->topic, POLL_ALL_PARTITIONS);
+        }
+    }
+    if (to->file.path == NULL) {
+        poll_scope_add_settings(scope, spec->topic, MODEL_NO_BROKER);
+        poll_scope_add_partition(scope, spec->topic, spec->partition);
+    }
+    scope->at_ms = model_known(to->time_ms) ? to->time_ms : 0;
+}
+
+/* Returns the offset of the first record to keep, or MODEL_UNKNOWN. */
+static int64_t find_new_start(const struct truncation *to, const struct model_partition *p)
+{
+    if (!model_known(p->log_start_offset) || !model_known(p->high_watermark) ||
+        (model_known(to->time_ms) && p->found_for_ms != to->time_ms)) {
+        return MODEL_UNKNOWN;
+    }
+    if (model_known(to->time_ms) && model_known(p->found_offset)) {
+        return MIN(p->found_offset, p->high_watermark);
+    }
+    return model_known(to->offset) ? to->offset : p->high_watermark;
+}
+
+/* Adds a row for `p`, or sets the plan's notice if that prevents the whole truncation. */
+static void add_partition(struct action_plan *plan, const struct truncation *to,
+                          const struct model_partition *p)
+{
+    const struct action_plan *previewed = plan->previewed;
+    int64_t start = find_new_start(to, p);
+    if (p->leader == MODEL_NO_BROKER || p->high_watermark == MODEL_DENIED) {
+        action_leave_out(plan, p->topic->name, p->partition, "%s",
+                         p->leader == MODEL_NO_BROKER ? "the partition is offline"
+                                                      : "this user may not read its offsets");
+        return;
+    }
+    if (!model_known(start)) {
+        PLAN_WAIT(plan, "Waiting for the offsets of partition %d from broker %d.",
+                  (int)p->partition, (int)p->leader);
+        return;
+    }
+    if (start > p->high_watermark) {
+        text_add(plan->notice, "Cannot truncate: %s-%d ends at offset %" PRId64 ".", p->topic->name,
+                 (int)p->partition, p->high_watermark);
+        return;
+    }
+    int index = plan->row_count;
+    struct action_row *row = action_add_partition(plan, p);
+    row->data = arena_dup(&plan->arena, &p->leader, sizeof p->leader);
+    row->detail = arena_printf(&plan->arena, "leader %d", (int)p->leader);
+    row->before = p->log_start_offset;
+    row->after = MAX(start, row->before);
+    /* Records that arrive after the preview are kept, and retention may go on meanwhile. */
+    if (previewed != NULL && index < previewed->row_count &&
+        previewed->rows[index].partition == p->partition) {
+        row->before = previewed->rows[index].before;
+        row->after = MIN(previewed->rows[index].after, row->after);
+    }
+    plan->change_count += row->after != row->before;
+}
+
+/* Returns true, and sets the plan's notice, unless the broker would delete records of this topic.
+ */
+static bool is_blocked(struct action_plan *plan, const struct model *m, const struct model_topic *t)
+{
+    const struct model_settings *s = model_find_settings(m, t->name, MODEL_NO_BROKER);
+    const struct model_setting *policy = s == NULL ? NULL : model_find_setting(s, "cleanup.policy");
+    const struct model_setting *target =
+        s == NULL ? NULL : model_find_setting(s, "remote.backup.target.ms");
+    if (t->internal) {
+        text_add(plan->notice, "Cannot truncate an internal topic.");
+    } else if (s == NULL) {
+        action_await_settings(plan, s, "the topic");
+    } else if (policy != NULL && str_equal(policy->value, "compact")) {
+        text_add(plan->notice, "Cannot truncate: the topic's cleanup.policy is compact. Set it to "
+                               "compact,delete first, which also enables retention.");
+    } else if (target != NULL && !str_equal(target->value, "-1") &&
+               plan->detail_count < ACTION_MAX_DETAILS / 2) {
+        plan->irreversible = "use `backup restore --at` instead";
+        PLAN_DETAIL(plan, "backup",
+                    "restore points keep the records; `barnabas backup purge %s` erases them",
+                    TEXT_SAFE(t->name));
+    }
+    return plan->notice[0] != '\0';
+}
+
+static void conclude(struct action_plan *plan, const char *confirm_name)
+{
+    if (plan->notice[0] != '\0') {
+        plan->row_count = plan->change_count = 0;
+    } else if (plan->change_count == 0) {
+        PLAN_NOTHING_TO_DO(plan, "no record precedes this position.");
+    } else {
+        FOR_EACH(row, plan->rows, plan->row_count) {
+            PLAN_EFFECT(plan, EFFECT_REMOVES_RECORDS, row->topic, row->partition,
+                        .from = row->before, .to = row->after);
+        }
+        plan->possible = true;
+        text_format(plan->confirm_name, "%s", confirm_name);
+    }
+}
+
+static bool plan_file(struct action_plan *plan, const struct json_file *f, const struct model *m,
+                      struct err_text *text)
+{
+    int topics = 0;
+    text_add(plan->title, "Delete records of the partitions in %s", TEXT_SAFE(f->path));
+    plan->phases = 1u << ACTION_PHASE_OFFSETS;
+    plan->rows = arena_array(&plan->arena, (size_t)f->count + 1, sizeof *plan->rows);
+    for (int i = 0; i < f->count && !plan->pending; i++) {
+        const struct json_file_entry *e = &f->entries[i];
+        const struct model_partition *p = model_find_partition(m, e->topic, e->partition);
+        struct truncation to = {e->offset < 0 ? MODEL_NONE : e->offset, .time_ms = MODEL_NONE};
+        topics += i == 0 || strcmp(e->topic, e[-1].topic) != 0;
+        if (topics > POLL_MAX_TOPIC_SETTINGS) {
+            text_add(plan->notice, "A file may name %d topics; split it.", POLL_MAX_TOPIC_SETTINGS);
+        } else if (!is_blocked(plan, m, p->topic)) {
+            add_partition(plan, &to, p);
+        }
+        if (plan->notice[0] != '\0' && !plan->pending) {
+            err_set(text, "%s", plan->notice);
+            return json_file_reject(f, e, text);
+        }
+    }
+    conclude(plan, topics == 1 ? f->entries->topic : "cluster");
+    return true;
+}
+
+static bool plan_truncation(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, struct err_text *text)
+{
+    const struct truncation *to = spec->data;
+    if (to->file.path != NULL) {
+        return json_file_check(&to->file, m, text) && plan_file(plan, &to->file, m, text);
+    }
+    const struct model_topic *t = action_find_topic(plan, spec, m, text);
+    if (t == NULL) {
+        return false;
+    }
+    text_add(plan->title, "Delete records of %s %s", spec->partition < 0 ? "topic" : "partition",
+             TEXT_SAFE(t->name));
+    if (spec->partition >= 0) {
+        text_add(plan->title, "-%d", (int)spec->partition);
+    }
+    char *detail = action_add_detail(plan, "before");
+    if (model_known(to->time_ms)) {
+        text_add(detail, "the first record at or after %s",
+                 time_format_local(to->time_ms, TEXT_BUFFER));
+    } else if (model_known(to->offset)) {
+        text_add(detail, "offset %" PRId64, to->offset);
+    } else {
+        text_add(detail, "the end of the log at the time of this preview");
+    }
+    if (is_blocked(plan, m, t)) {
+        return true;
+    }
+    plan->phases = 1u << ACTION_PHASE_OFFSETS;
+    plan->rows = arena_array(&plan->arena, (size_t)t->partition_count + 1, sizeof *plan->rows);
+    for (int i = 0; i < t->partition_count && plan->notice[0] == '\0'; i++) {
+        if (spec->partition < 0 || spec->partition == t->partitions[i].partition) {
+            add_partition(plan, to, &t->partitions[i]);
+        }
+    }
+    conclude(plan, t->name);
+    return true;
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    text_add(out, "log start offset %" PRId64, row->before);
+    if (row->after == row->before) {
+        text_add(out, " (unchanged)");
+    } else {
+        text_add(out, " -> %" PRId64, row->after);
+    }
+}
+
+static void kafka_file(const struct action_plan *plan, UNUSED bool rollback, struct bytes *json)
+{
+    int count = 0;
+    bytes_printf(json, "{\"version\":1,\"partitions\":[");
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (row->after != row->before) {
+            bytes_printf(json, "%s{\"topic\":\"%s\",\"partition\":%d,\"offset\":%" PRId64 "}",
+                         count++ == 0 ? "" : ",", row->topic, (int)row->partition, row->after);
+        }
+    }
+    bytes_printf(json, "]}");
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    LOCAL_BYTES(json);
+    if (a->plan.change_count > 0) {
+        kafka_file(&a->plan, false, &json);
+        kafka_command_begin(out, a, "kafka-delete-records.sh");
+        kafka_command_file(out, "--offset-json-file", (const char *)json.data);
+    }
+}
+
+static int32_t leader_of(const struct action_row *row)
+{
+    return *(const int32_t *)row->data;
+}
+
+/* Sends one DeleteRecords request to each leader. */
+static void send_requests(struct admin_request *r, const struct action *a)
+{
+    const struct action_row *rows = a->plan.rows;
+    bool *is_sent = arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *is_sent);
+    for (int first = 0; first < a->plan.row_count; first++) {
+        if (is_sent[first] || rows[first].after == rows[first].before) {
+            continue;
+        }
+        struct delete_records_request *body = arena_alloc(&r->arena, sizeof *body);
+        ITEMS_RESERVE(&r->arena, body->topics, a->plan.row_count - first);
+        for (int i = first; i < a->plan.row_count; i++) {
+            if (rows[i].before != rows[i].after && leader_of(&rows[i]) == leader_of(&rows[first])) {
+                is_sent[i] = true;
+                struct delete_records_request_partition p = {rows[i].partition, rows[i].after};
+                ADMIN_ADD_PARTITION(r, body->topics, name, rows[i].topic,
+                                    action_rows_of_topic(&a->plan, i), p);
+            }
+        }
+        body->timeout_ms = ADMIN_TIMEOUT_MS;
+        admin_request_send(r, cluster_broker(leader_of(&rows[first])), WIRE_DELETE_RECORDS,
+                           INT16_MAX, body);
+    }
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct delete_records_response *response = body;
+    FOR_EACH_ITEM(t, response->topics) {
+        FOR_EACH_ITEM(p, t->partitions) {
+            admin_request_add_result(r, t->name, p->partition_index, p->error_code, wire_str(""));
+        }
+    }
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    int matching = 0;
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+        matching += p != NULL && p->log_start_offset >= row->after;
+    }
+    text_add(now, "%d of %d partition%s at the planned log start offset", matching,
+             a->plan.row_count, text_plural(a->plan.row_count));
+    return matching == a->plan.row_count;
+}
+
+static const char *advise(enum kafka_error code)
+{
+    switch (code) {
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        return "Deleting records requires Delete on the topic.";
+    case KAFKA_POLICY_VIOLATION:
+        return "The topic's cleanup.policy must include delete.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+ACTION_KIND(action_topic_truncate) = {
+    .name = "topic-truncate",
+    .data_size = sizeof(struct truncation),
+    .parse = parse,
+    .resolve = resolve,
+    .poll_scope = poll_scope,
+    .plan = plan_truncation,
+    .row = format_row,
+    .kafka_command = kafka_command,
+    .kafka_file = kafka_file,
+    .confirm_hint = "y: delete",
+    .send = send_requests,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "log",
+    .failed = "Truncation failed",
+    .api = "DeleteRecords",
+    .unknown = "The leaders may have deleted the records, and may be waiting for a follower. "
+               "Repeating the command with the same offset or time is safe.",
+    .advice = advise,
+    .irreversible = "deleted records cannot be restored",
+};
