@@ -2,9 +2,13 @@
  * core reaches features only through these tables. console/features/list.c lists them. */
 #pragma once
 
+struct action_ops;
+
 /* Each member but the name may be NULL. The header that defines a member's type describes it. */
 struct feature {
     const char *name; /* The name of its folder. */
+    /* The kinds of action that the change journal names, followed by NULL. */
+    const struct action_ops *const *actions;
 };
 
 /* Keeps the pointer to `list`, which ends with NULL. Call this once, before main(). */

@@ -7,6 +7,7 @@
 extern const struct action_ops action_abort_transaction;
 
 /* alter_configs.c */
+extern const struct action_ops action_alter_configs;
 extern const struct action_ops action_log_levels;
 extern const struct action_ops action_subscription_config;
 extern const struct action_ops action_group_config;
@@ -29,6 +30,7 @@ extern const struct action_ops action_schema_register;
 extern const struct action_ops action_schema_level;
 
 /* alter_security.c */
+extern const struct action_ops action_security;
 extern const struct action_ops action_user_create;
 extern const struct action_ops action_user_set_password;
 extern const struct action_ops action_user_delete;
@@ -107,6 +109,7 @@ extern const struct action_ops action_group_remove_member;
 extern const struct action_ops action_group_skip;
 
 /* partition_elect.c */
+extern const struct action_ops action_elect_one;
 extern const struct action_ops action_elect;
 
 /* partition_elect_unclean.c */
@@ -126,9 +129,14 @@ extern const struct action_ops action_reassign;
 extern const struct action_ops action_quorum_voter;
 
 /* reassignment_file.c */
+extern const struct action_ops action_reassign_verify;
+extern const struct action_ops action_reassign_cancel;
+extern const struct action_ops action_reassign_generate;
+extern const struct action_ops action_reassign_execute;
 extern const struct action_ops action_reassign_file;
 
 /* reset_groups.c */
+extern const struct action_ops action_reset_groups;
 extern const struct action_ops action_reset_matching;
 extern const struct action_ops action_reset_file;
 
@@ -175,9 +183,20 @@ extern const struct action_ops action_topic_replicas;
 extern const struct action_ops action_topic_truncate;
 
 /* update_features.c */
+extern const struct action_ops action_update_features;
 extern const struct action_ops action_upgrade_feature;
 extern const struct action_ops action_downgrade_feature;
 
 /* user_block.c */
 extern const struct action_ops action_user_block;
 extern const struct action_ops action_user_unblock;
+
+/* partition_replay.c */
+extern const struct action_ops action_partition_replay;
+
+/* evacuation.c */
+extern const struct action_ops action_return_leaders;
+
+/* connector_set.c */
+extern const struct action_ops action_connectors_state;
+extern const struct action_ops action_connectors_restart;

@@ -79,7 +79,7 @@ static void on_interrupt(void *ctx, int number)
 
 static int64_t poll_timeout_ms(const struct runner *p)
 {
-    bool runs_in_cluster = p->action->intent.is_stored || p->action->spec.ops->reads_store;
+    bool runs_in_cluster = p->action->intent.is_stored || p->action->spec.ops->reads.store;
     return MAX(p->timeout_ms, runs_in_cluster ? INTENT_SILENCE_MS : 0);
 }
 
@@ -186,7 +186,8 @@ static void on_timeout(void *ctx)
 {
     struct runner *p = ctx;
     if (!p->finished && admin_client_has_transferred_since(&p->transfer_mark)) {
-        session_set_deadline(&p->session, p->timeout_ms + p->action->spec.ops->extra_timeout_ms);
+        session_set_deadline(&p->session,
+                             p->timeout_ms + p->action->spec.ops->reads.extra_timeout_ms);
         return;
     }
     if (p->finished || p->planned || p->action->plan.survey == NULL) {
@@ -196,7 +197,8 @@ static void on_timeout(void *ctx)
     p->action->plan.survey = NULL;
     set_poll_scope(p);
     /* The survey's poll must end before the one that checks the plan can start. */
-    session_set_deadline(&p->session, 2 * p->timeout_ms + p->action->spec.ops->extra_timeout_ms);
+    session_set_deadline(&p->session,
+                         2 * p->timeout_ms + p->action->spec.ops->reads.extra_timeout_ms);
     start(p);
 }
 
@@ -217,10 +219,10 @@ static bool open_action(struct runner *p, const struct model *m)
         return false;
     }
     p->start_error.text[0] = '\0';
-    if (p->action->spec.ops->extra_timeout_ms > spec->ops->extra_timeout_ms) {
+    if (p->action->spec.ops->reads.extra_timeout_ms > spec->ops->reads.extra_timeout_ms) {
         /* Opening the action has changed it to a kind that takes longer to plan. */
         session_set_deadline(&p->session,
-                             p->options->timeout_ms + p->action->spec.ops->extra_timeout_ms);
+                             p->options->timeout_ms + p->action->spec.ops->reads.extra_timeout_ms);
     }
     p->action->awaits_survey = true;
     p->action->command_config = p->options->target.command_config;
@@ -242,7 +244,8 @@ static void plan(struct runner *p, const struct model *m)
     set_poll_scope(p);
     if (was_surveying ? m->survey_id != 0 : p->action->plan.survey != NULL) {
         /* A broker that is slow to answer the survey must not use up the time of the change. */
-        session_set_deadline(&p->session, p->timeout_ms + p->action->spec.ops->extra_timeout_ms);
+        session_set_deadline(&p->session,
+                             p->timeout_ms + p->action->spec.ops->reads.extra_timeout_ms);
     }
     if (p->action->state == ACTION_OUTCOME) {
         err_set(&p->start_error, "%s", p->action->headline);
@@ -291,7 +294,7 @@ static void on_snapshot(void *ctx, const struct model *m)
         is_reading = true; /* The query takes just as long again after the confirmation. */
         report_progress(p);
     }
-    if (is_reading && p->action->spec.ops->reads_store && m->unreachable_ms == 0) {
+    if (is_reading && p->action->spec.ops->reads.store && m->unreachable_ms == 0) {
         session_set_deadline(&p->session, p->timeout_ms);
     }
     if (p->finished || p->validating) {
@@ -424,7 +427,7 @@ static void explain_missing_plan(const struct runner *p, char out[TEXT_MAX])
 
 static void run_loop(struct runner *p)
 {
-    session_set_deadline(&p->session, p->timeout_ms + p->spec->ops->extra_timeout_ms);
+    session_set_deadline(&p->session, p->timeout_ms + p->spec->ops->reads.extra_timeout_ms);
     session_catch_signal(&p->session, SIGINT);
     session_catch_signal(&p->session, SIGTERM);
     executor_init(&p->executor, p->run->journal, p->session.client, p->action, on_response, p);

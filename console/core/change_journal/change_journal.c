@@ -260,7 +260,7 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
     json_t *o = json_object();
     if (a->batch.phase == ACTION_PHASE_RESOURCE || a->throttle.updating) {
         change_file_set(o, "name", json_text_encode(row->topic));
-        if (!a->spec.ops->has_sensitive_values) {
+        if (!action_has_sensitive_values(a)) {
             change_file_set(o, "old", json_text_encode(row->from_text));
             change_file_set(o, "new", json_text_encode(row->to_text));
         }
@@ -503,12 +503,12 @@ void change_journal_write_response(struct change_journal *l, const struct action
     ASSERT(l->plan_fd >= 0);
     const char *result = result_of(response);
     json_t *o = audit_line(l, a, "response", response->failed);
-    const char *why = response->error != ERR_NONE         ? response->why
-                      : response->code == KAFKA_NONE      ? NULL
-                      : a->spec.ops->rest_service != NULL ? response->why
-                                                          : kafka_error_name(response->code);
+    const char *why = response->error != ERR_NONE    ? response->why
+                      : response->code == KAFKA_NONE ? NULL
+                      : a->spec.ops->service != NULL ? response->why
+                                                     : kafka_error_name(response->code);
     change_file_set(o, "result", json_text_encode(result));
-    if (!a->spec.ops->has_sensitive_values) {
+    if (!action_has_sensitive_values(a)) {
         change_file_set(o, "error", json_text_encode(why));
         change_file_set(o, "message", json_text_encode(response->message));
     }
@@ -541,7 +541,7 @@ static void write_end(const struct change_journal *l, const struct action *a, co
      * one of several requests, may have been applied, so an undo must not skip it. */
     bool lists_failures =
         !a->plan.needs_verification ||
-        (a->spec.ops->resume == NULL && a->sent_count == 1 && a->last_error != KAFKA_NONE);
+        (a->spec.ops->replay.resume == NULL && a->sent_count == 1 && a->last_error != KAFKA_NONE);
     json_t *failed_rows = json_array();
     for (int i = 0; i < a->plan.row_count && lists_failures; i++) {
         if (a->plan.rows[i].state == ACTION_ROW_FAILED) {

@@ -22,7 +22,7 @@ static bool is_drained(const struct change_list *list, int32_t broker)
     FOR_EACH(c, list->changes, list->count) {
         if (c->listed && c->entry->broker == broker) {
             const struct action_ops *ops = action_kind_named(c->entry->kind);
-            return ops != NULL && ops->empties_broker && !c->entry->has_healing;
+            return ops != NULL && ops->replay.empties_broker && !c->entry->has_healing;
         }
     }
     return false;
@@ -31,7 +31,7 @@ static bool is_drained(const struct change_list *list, int32_t broker)
 static void describe_interrupted(const struct change_entry *entry, struct model *draft)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
-    bool can_resume = entry->is_procedure || (ops != NULL && ops->resume != NULL);
+    bool can_resume = entry->is_procedure || (ops != NULL && ops->replay.resume != NULL);
     char *progress = change_entry_format_progress(entry, draft, TEXT_BUFFER);
     draft->interrupted = arena_printf(&draft->arena, "\"%s\" was interrupted%s%s", entry->title,
                                       progress[0] == '\0' ? "" : " at ", progress);

@@ -148,7 +148,7 @@ static void await_query(const struct action *a, struct action_plan *plan, const 
 {
     text_add(plan->title, "Preparing the change");
     PLAN_WAIT(plan, "Waiting for the %s's current state.",
-              a->spec.ops->rest_service != NULL ? "server" : "cluster");
+              a->spec.ops->service != NULL ? "server" : "cluster");
     const char *progress = action_query_progress(a, m->taken_ms);
     if (progress[0] != '\0') {
         PLAN_DETAIL(plan, "progress", "%s", progress);
@@ -159,12 +159,12 @@ static void await_query(const struct action *a, struct action_plan *plan, const 
 static bool review_plan(const struct action *a, struct action_plan *plan, const struct model *m,
                         struct err_text *text)
 {
-    if (plan->already_applied && a->spec.ops->reads_reassignments &&
+    if (plan->already_applied && a->spec.ops->reads.reassignments &&
         model_part_is_refused(&m->parts[MODEL_REASSIGNMENTS])) {
         return ERR_FAIL(text, false, "cannot tell whether a reassignment is in progress: %s",
                         TEXT_SAFE(m->parts[MODEL_REASSIGNMENTS].error));
     }
-    if (plan->already_applied && a->spec.group[0] == '\0' && a->spec.ops->rest_service == NULL &&
+    if (plan->already_applied && a->spec.group[0] == '\0' && a->spec.ops->service == NULL &&
         !has_active_controller(m)) {
         plan->already_applied = false;
         plan->pending = true;
@@ -196,7 +196,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
         return false;
     }
-    if (entry != NULL && !a->spec.ops->checks_topic_ids &&
+    if (entry != NULL && !a->spec.ops->replay.checks_topic_ids &&
         change_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
                 entry->id);
@@ -208,7 +208,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Continue");
     }
-    if (a->spec.ops->query != NULL && a->query == NULL) {
+    if (a->spec.ops->reads.query != NULL && a->query == NULL) {
         await_query(a, plan, m);
         return true;
     }
@@ -241,7 +241,7 @@ static void update_estimate(struct action *a, const struct model *m)
 
 static void keep_for_query(struct action *a, const struct model *m)
 {
-    if (a->spec.ops != NULL && a->spec.ops->query != NULL) {
+    if (a->spec.ops != NULL && a->spec.ops->reads.query != NULL) {
         model_unref(a->snapshot);
         a->snapshot = model_ref(m);
     }
@@ -328,14 +328,14 @@ void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *s
     if (spec->ops == NULL) {
         return;
     }
-    scope->parts |= spec->ops->needs.parts;
-    scope->everything |= spec->ops->needs.everything;
-    scope->broker_settings |= spec->ops->needs.broker_settings;
-    scope->broken_links |= spec->ops->needs.broken_links;
-    scope->features |= spec->ops->needs.features;
-    scope->current_damage |= spec->ops->needs.current_damage;
-    if (spec->ops->poll_scope != NULL) {
-        spec->ops->poll_scope(spec, scope);
+    scope->parts |= spec->ops->reads.needs.parts;
+    scope->everything |= spec->ops->reads.needs.everything;
+    scope->broker_settings |= spec->ops->reads.needs.broker_settings;
+    scope->broken_links |= spec->ops->reads.needs.broken_links;
+    scope->features |= spec->ops->reads.needs.features;
+    scope->current_damage |= spec->ops->reads.needs.current_damage;
+    if (spec->ops->reads.poll_scope != NULL) {
+        spec->ops->reads.poll_scope(spec, scope);
     }
 }
 
@@ -373,8 +373,8 @@ static void finish_done(struct action *a)
 {
     const struct action_ops *ops = a->spec.ops;
     set_outcome(a, ACTION_DONE);
-    if (ops->done != NULL) {
-        ops->done(a, a->headline);
+    if (ops->outcome.done != NULL) {
+        ops->outcome.done(a, a->headline);
     } else {
         text_add(a->headline, "Done: %s.", a->plan.title);
     }
@@ -403,7 +403,7 @@ static void finish_stopped(struct action *a, const char *why)
         text_add(a->advice, "%s", a->intent.is_cancelled ? "" : intent_advice(a, TEXT_BUFFER));
         return;
     }
-    if (a->spec.ops->rest_service != NULL) {
+    if (a->spec.ops->service != NULL) {
         text_add(a->headline, "The request was accepted, but %s%s", TEXT_SAFE(why),
                  ends_with(why, ".") ? "" : ".");
         return;
@@ -428,7 +428,8 @@ static void finish_unknown(struct action *a, const char *why, int done)
     if (t.done > 0) {
         text_add(a->headline, "; %d earlier change%s succeeded", t.done, text_plural(t.done));
     }
-    const char *advice = a->intent.is_stored ? intent_advice(a, TEXT_BUFFER) : a->spec.ops->unknown;
+    const char *advice =
+        a->intent.is_stored ? intent_advice(a, TEXT_BUFFER) : a->spec.ops->outcome.unknown;
     text_add(a->advice, "%s", advice != NULL ? advice : action_resource_unknown);
 }
 
@@ -449,12 +450,13 @@ static const char *advise_on_rejection(const struct action *a,
 {
     const struct action_ops *ops = a->spec.ops;
     bool is_own_request = a->batch.phase != ACTION_PHASE_HEALING;
-    if (ops->rest_service != NULL) {
-        return ops->rest_advice != NULL && is_own_request ? ops->rest_advice(response->http_status)
-                                                          : "Nothing was changed.";
+    if (ops->service != NULL) {
+        return ops->service->advice != NULL && is_own_request
+                   ? ops->service->advice(response->http_status)
+                   : "Nothing was changed.";
     }
-    return ops->advice != NULL && is_own_request ? ops->advice(response->code)
-                                                 : action_resource_advice(response->code);
+    return ops->outcome.advice != NULL && is_own_request ? ops->outcome.advice(response->code)
+                                                         : action_resource_advice(response->code);
 }
 
 static bool batch_copies(const struct action *a)
@@ -465,7 +467,7 @@ static bool batch_copies(const struct action *a)
 
 static void handle_error_code(struct action *a, const struct action_response *response)
 {
-    bool is_rest = a->spec.ops->rest_service != NULL;
+    bool is_rest = a->spec.ops->service != NULL;
     char *why = TEXT_FORMAT("%s", is_rest ? "" : kafka_error_name(response->code));
     if (response->message != NULL && response->message[0] != '\0') {
         text_add(why, "%s%s", is_rest ? "" : ": ", TEXT_SAFE(response->message));
@@ -500,7 +502,8 @@ static void handle_error_code(struct action *a, const struct action_response *re
                  a->entry_id);
     } else {
         set_outcome(a, ACTION_REJECTED);
-        text_add(a->headline, "%s: %s", a->spec.ops->failed, why);
+        text_add(a->headline, "%s: %s", text_or(a->spec.ops->outcome.failed, "Request failed"),
+                 why);
         text_add(a->advice, "%s", advise_on_rejection(a, response));
     }
 }
@@ -567,7 +570,7 @@ void action_on_response(struct action *a, const struct action_response *response
         batch_abort(a, false);
         finish_stopped(a, response->why);
     } else if (response->error == ERR_UNSUPPORTED) {
-        char *advice = TEXT_FORMAT("The broker does not support %s.", a->spec.ops->api);
+        char *advice = TEXT_FORMAT("The broker does not support %s.", a->spec.ops->outcome.api);
         finish_not_sent(a, response->why, advice);
     } else if (response->error == ERR_ACCESS) {
         finish_not_sent(a, response->why, "Access was denied. Nothing was changed.");
@@ -622,7 +625,7 @@ static bool is_fresh(const struct action *a, const struct model *m, int64_t sinc
                      char why[TEXT_MAX])
 {
     const struct action_ops *ops = a->spec.ops;
-    if (ops->query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
+    if (ops->reads.query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
         return false;
     }
     if (a->batch.phase == ACTION_PHASE_HEALING &&
@@ -633,8 +636,8 @@ static bool is_fresh(const struct action *a, const struct model *m, int64_t sinc
         text_add(why, "%s", a->query->error.text);
         return false;
     }
-    return (ops->is_fresh != NULL ? ops->is_fresh : action_cluster_fresh)(&a->spec, m, since_ms,
-                                                                          why);
+    return (ops->reads.is_fresh != NULL ? ops->reads.is_fresh
+                                        : action_cluster_fresh)(&a->spec, m, since_ms, why);
 }
 
 static void verify_batch(struct action *a, const struct model *m)

@@ -552,6 +552,8 @@ void action_sent(struct action *a);
 void action_abort(struct action *a, const char *why);
 /* Returns true if a broker copies the rows between its own log directories. */
 bool action_copies_locally(const struct action *a);
+/* See struct action_service. */
+bool action_has_sensitive_values(const struct action *a);
 /* Returns true if the action can be undone. */
 bool action_reversible(const struct action *a);
 struct action_progress {

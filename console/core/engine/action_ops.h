@@ -1,5 +1,6 @@
 /* The interface that each kind of action implements, and the helpers that the kinds share. A kind
- * is one file in console/core/executor/kinds; broker_unregister.c is a small example. */
+ * is one file in its feature's folder; console/features/topics/topic_add_partitions.c is a small
+ * example. */
 #pragma once
 
 #include "console/core/engine/action.h"
@@ -11,9 +12,102 @@ enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_
 
 #define DIR_MOVE_THROTTLE_CONFIG "replica.alter.log.dirs.io.max.bytes.per.second"
 
-/* All the behaviour of one kind of action, in the order in which the engine uses it. A member whose
- * comment names a default may be NULL. A command that is only another way to specify an existing
- * kind has a table with nothing but `parse`, which calls action_spec_set_kind(). */
+/* In all these tables, a member whose comment names a default may be left out. */
+
+/* What a kind's plans depend on. By default that is the metadata, the reassignments and the topics'
+ * main configs, which are always polled. */
+struct action_reads {
+    /* What every plan needs: only `parts`, `everything`, `broker_settings`, `features`,
+     * `broken_links` and `current_damage`. */
+    struct poll_scope needs;
+    /* Adds the data that only this spec needs to `scope`. */
+    void (*poll_scope)(const struct action_spec *spec, struct poll_scope *scope);
+    /* Reads data that snapshots lack; see action_query.h. */
+    void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
+    /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
+     * if the data cannot be read. Default: action_cluster_fresh(). */
+    bool (*is_fresh)(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX]);
+    /* The node that is_fresh() waits for, as in "the broker". Default: "all brokers". */
+    const char *awaited_node;
+    bool reassignments; /* "Nothing to do" is true only if they could be listed. */
+    bool store;         /* Each request of its query or validation may take RESTORE_TIMEOUT_MS. */
+    int64_t extra_timeout_ms; /* How long planning takes even on a cluster without delays. */
+};
+
+/* The members of a kind that plans from the reassignments in progress, a group or the quorum. */
+#define ACTION_READS_REASSIGNMENTS                                                                 \
+    .reads.is_fresh = action_reassignments_fresh, .reads.awaited_node = "the active controller",   \
+    .reads.reassignments = true
+#define ACTION_READS_GROUP                                                                         \
+    .reads.is_fresh = action_group_fresh, .reads.awaited_node = "the group coordinator"
+#define ACTION_READS_QUORUM                                                                        \
+    .reads.is_fresh = action_quorum_fresh, .reads.awaited_node = "the active controller"
+
+/* What a preview shows besides the plan's title, details and notice. */
+struct action_preview {
+    /* Appends a description of one planned change to `out`. Default: the preview lists no rows. */
+    void (*row)(const struct action_row *row, char out[TEXT_MAX]);
+    /* Returns a new object with the JSON fields of a partition's row. Default: `before` and
+     * `after`. */
+    struct json_t *(*row_json)(const struct action_row *row);
+    bool rows_have_results; /* The rows change as the action runs, so its outcome lists them too. */
+    /* Appends the equivalent command of Kafka's tools; see kafka_command.h. Default: the plan's
+     * reassignments and elections, or "(none)". */
+    void (*kafka_command)(const struct action *a, struct bytes *out);
+    /* Appends the plan, or else the state before it, as a file of Kafka's tools. Default: its
+     * reassignments or elections, unless the kind has send(). */
+    void (*kafka_file)(const struct action_plan *plan, bool rollback, struct bytes *out);
+    const char *confirm_hint; /* Such as "y: elect". Default: "y: apply". */
+};
+
+/* A REST service that kinds change instead of the Kafka cluster; see action_rest.h. */
+struct action_service {
+    /* Sets the service's name and the prefixes of its settings; o->settings is given. */
+    enum err (*select)(const struct action_spec *spec, struct rest_options *o,
+                       struct err_text *text);
+    /* Returns the remedy for an HTTP status, which may be 0. Default: say that nothing changed. */
+    const char *(*advice)(int16_t http_status);
+    /* Its values may hold secrets that were not recognized, so the audit log omits them, and also
+     * the server's messages, which may quote them. */
+    bool has_sensitive_values;
+};
+
+/* The words of a kind's outcomes. */
+struct action_outcome {
+    /* Writes the headline of a success. Default: "Done: TITLE." */
+    void (*done)(const struct action *a, char headline[TEXT_MAX]);
+    const char *state_label; /* The label of what verify() describes. Default: "now". */
+    const char *failed;      /* The prefix of an error. Default: "Request failed". */
+    const char *api;         /* The Kafka API that the broker must support. */
+    const char *unknown; /* The advice for an unknown outcome. Default: check the current state. */
+    /* Returns the remedy for a Kafka error code. Default: action_resource_advice(). */
+    const char *(*advice)(enum kafka_error code);
+};
+
+/* How a change that the change journal has recorded is undone or continued.
+ *
+ * The journal keeps the spec's topic, broker and group, and the fields of each row that action.h
+ * marks as recorded. The engine makes a spec of the entry's kind with these targets, `entry` and
+ * `undo`. The function below then fills in spec->data or changes the kind, and plan() builds the
+ * plan from spec->entry. Use action_replan() if there is nothing to fill in, and see undo.h. */
+struct action_replay {
+    /* Default: not possible. */
+    enum err (*undo)(struct action_spec *spec, struct err_text *text);
+    enum err (*resume)(struct action_spec *spec, struct err_text *text);
+    const char *irreversible; /* Without `undo`: why, as in "deleted records cannot be restored". */
+    const char *lasting_effect; /* With `undo`: what it does not reverse. Default: nothing. */
+    /* plan() skips the rows of recreated topics. Otherwise such an entry is refused as a whole. */
+    bool checks_topic_ids;
+    bool empties_broker; /* Afterwards, spec->broker is ready to be removed. */
+};
+
+/* All the behaviour of one kind of action, in the order in which the engine uses it. A simple kind
+ * has `name`, `plan`, `send`, `verify`, and `replay.undo` or `replay.irreversible`. Its feature
+ * lists it in `actions`, so that the change journal's entries lead back to it.
+ *
+ * A command that is only another way to specify an existing kind has a table with nothing but
+ * `parse`, which calls action_spec_set_kind(). */
 struct action_ops {
     const char *name; /* The name in the change journal, such as "elect". It must never change. */
     size_t data_size; /* The size of spec->data, which starts zeroed. */
@@ -30,31 +124,11 @@ struct action_ops {
     /* resolve() also runs before each further plan for as long as the plan is pending, so that it
      * can wait for the controller's report. It must not fail then. */
     bool repeats_resolve;
-    /* What every plan needs: only `parts`, `everything`, `broker_settings`, `features`,
-     * `broken_links` and `current_damage`. */
-    struct poll_scope needs;
-    /* Adds the other data that the plan needs to `scope`. Default: only the metadata, the
-     * reassignments and the topics' main configs, which are always polled. */
-    void (*poll_scope)(const struct action_spec *spec, struct poll_scope *scope);
-    /* Sets the name and the prefixes of the REST service that the kind changes; o->settings is
-     * given. See action_rest.h. Default: the kind changes the Kafka cluster. */
-    enum err (*rest_service)(const struct action_spec *spec, struct rest_options *o,
-                             struct err_text *text);
-    /* Reads data that snapshots lack; see action_query.h. Default: none. */
-    void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
-    /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
-     * if the data cannot be read. Default: action_cluster_fresh(). */
-    bool (*is_fresh)(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                     char why[TEXT_MAX]);
-    /* The node that is_fresh() waits for, as in "the broker". Default: "all brokers". */
-    const char *awaited_node;
-    bool reads_reassignments; /* "Nothing to do" is true only if they could be listed. */
-    int64_t extra_timeout_ms; /* How long planning takes even on a cluster without delays. */
-    bool reads_store; /* Each request of its query or validation may take RESTORE_TIMEOUT_MS. */
+    struct action_reads reads;
 
     /* Computes the action's changes from cluster state `m` and stores them in `plan`. Returns
      * false, with an error in `text`, if the topic, group or broker does not exist. Sets
-     * plan->pending if data from poll_scope() has not arrived.
+     * plan->pending if data from reads.poll_scope() has not arrived.
      *
      * The plan is computed again after confirmation to detect cluster changes. plan->previewed is
      * then the plan that the operator saw; otherwise it is NULL. Fast-changing values such as log
@@ -64,20 +138,9 @@ struct action_ops {
     /* Applies `spec` to an action that is already running, instead of starting a second one.
      * Returns false if it does not apply to that action. Default: it never does. */
     bool (*amend)(struct action *running, const struct action_spec *spec);
-    /* Appends a description of one planned change to `out`. Default: the preview lists no rows. */
-    void (*row)(const struct action_row *row, char out[TEXT_MAX]);
-    /* Returns a new object with the JSON fields of a partition's row. Default: `before` and
-     * `after`. */
-    struct json_t *(*row_json)(const struct action_row *row);
-    bool rows_have_results; /* The rows change as the action runs, so its outcome lists them too. */
-    /* Appends the equivalent command of Kafka's tools; see kafka_command.h. Default: the plan's
-     * reassignments and elections, or "(none)". */
-    void (*kafka_command)(const struct action *a, struct bytes *out);
-    /* Appends the plan, or else the state before it, as a file of Kafka's tools. Default: its
-     * reassignments or elections, unless the kind has send(). */
-    void (*kafka_file)(const struct action_plan *plan, bool rollback, struct bytes *out);
-    const char *confirm_hint; /* Such as "y: elect". Default: "y: apply". */
+    struct action_preview preview;
 
+    const struct action_service *service; /* Default: the kind changes the Kafka cluster. */
     /* Sends the rows of r->batch in one or more requests; see admin_request.h. Default:
      * AlterPartitionReassignments or ElectLeaders, according to the batch's phase. */
     void (*send)(struct admin_request *r, const struct action *a);
@@ -95,67 +158,13 @@ struct action_ops {
     /* Returns true if cluster state `m`, polled after the request, shows that the action took
      * effect. Also describes the target's current state in `now`, if `m` contains the target. */
     bool (*verify)(const struct action *a, const struct model *m, char now[TEXT_MAX]);
-    const char *state_label; /* The label of that description, such as "leader". */
+    struct action_outcome outcome;
 
-    /* Writes the headline of a success. Default: "Done: TITLE." */
-    void (*done)(const struct action *a, char headline[TEXT_MAX]);
-    const char *failed;  /* The prefix of an error, such as "Election failed". */
-    const char *api;     /* The Kafka API that the broker must support. */
-    const char *unknown; /* The advice for an unknown outcome. Default: check the current state. */
-    /* Returns the remedy for a Kafka error code. Default: action_resource_advice(). */
-    const char *(*advice)(enum kafka_error code);
-    /* Replaces `advice` for a kind with a `rest_service`. Default: say that nothing was changed. */
-    const char *(*rest_advice)(int16_t http_status);
-    /* Its values may hold secrets that were not recognized, so the audit log omits them, and also
-     * the server's messages, which may quote them. */
-    bool has_sensitive_values;
-
-    /* The change journal keeps the spec's topic, broker and group, and the fields of each row that
-     * action.h marks as recorded. To undo or resume an entry, the engine makes a spec of the
-     * entry's kind with these targets, `entry` and `undo`. The function below then fills in
-     * spec->data or changes the kind, and plan() builds the plan from spec->entry. Use
-     * action_replan() if there is nothing to fill in, and see undo.h. Default: not possible. */
-    enum err (*undo)(struct action_spec *spec, struct err_text *text);
-    enum err (*resume)(struct action_spec *spec, struct err_text *text);
-    const char *irreversible; /* Without `undo`: why, as in "deleted records cannot be restored". */
-    const char *lasting_effect; /* With `undo`: what it does not reverse. Default: nothing. */
-    /* plan() skips the rows of recreated topics. Otherwise such an entry is refused as a whole. */
-    bool checks_topic_ids;
-    bool empties_broker; /* Afterwards, spec->broker is ready to be removed. */
+    struct action_replay replay;
 };
 
-/* The members of a kind that plans from the reassignments in progress, a group or the quorum. */
-#define ACTION_READS_REASSIGNMENTS                                                                 \
-    .is_fresh = action_reassignments_fresh, .awaited_node = "the active controller",               \
-    .reads_reassignments = true
-#define ACTION_READS_GROUP  .is_fresh = action_group_fresh, .awaited_node = "the group coordinator"
-#define ACTION_READS_QUORUM .is_fresh = action_quorum_fresh, .awaited_node = "the active controller"
-
-struct action_registration {
-    const struct action_ops *ops;
-    const struct action_registration *next;
-};
-
-/* Keeps the pointer. Only ACTION_REGISTER calls this, before main(). */
-void action_kind_register(struct action_registration *registration);
-
-/* Follows the definition of each table that has a name, so that change entries can be traced back
- * to their kind. */
-#define ACTION_REGISTER(ops)                                                                       \
-    static struct action_registration ops##_registration;                                          \
-    __attribute__((constructor)) static void ops##_register(void)                                  \
-    {                                                                                              \
-        action_kind_register(&ops##_registration);                                                 \
-    }                                                                                              \
-    static struct action_registration ops##_registration = {&(ops), NULL}
-/* Starts the definition of a table that a header declares, and registers it. A static table uses
- * ACTION_REGISTER instead. */
-#define ACTION_KIND(ops)                                                                           \
-    ACTION_REGISTER(ops);                                                                          \
-    const struct action_ops ops
-
-/* Returns a registered kind with this name, or NULL. Kinds may share a name if they are undone and
- * resumed in the same way. */
+/* Returns the kind that a feature lists under this name, or NULL. Kinds may share a name if they
+ * are undone and resumed in the same way; only one of them is listed. */
 const struct action_ops *action_kind_named(const char *name);
 /* Changes the kind of `spec`, and returns its new, zeroed spec->data. The targets stay. */
 void *action_spec_set_kind(struct action_spec *spec, const struct action_ops *ops);

@@ -76,7 +76,7 @@ void action_query_send(struct action_query *q, struct cluster_target to, int16_t
     struct query_call call = {q, read, item, api_key};
     struct client_request request = client_request_of(
         api_key, body,
-        q->action->spec.ops->reads_store ? RESTORE_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
+        q->action->spec.ops->reads.store ? RESTORE_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
         on_response, arena_dup(&q->arena, &call, sizeof call));
     request.max_version = max_version;
     q->pending++;
@@ -94,7 +94,7 @@ void action_query_advance(struct action_query **slot, struct action *a, struct a
     *q = (struct action_query){
         .action = a, .client = client, .started_ms = now_ms, .pending = 1, .slot = slot};
     *slot = a->running_query = q;
-    a->spec.ops->query(q, &a->spec, a->snapshot);
+    a->spec.ops->reads.query(q, &a->spec, a->snapshot);
     RELEASE_AND_NULL(model_unref, a->snapshot);
     action_query_release(q);
 }

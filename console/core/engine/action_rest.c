@@ -23,7 +23,7 @@ static struct rest_client *open_service(const struct action *a, int64_t timeout_
 {
     const struct change_entry *entry = a->spec.entry;
     struct rest_options o = {.settings = a->host->target->settings, .timeout_ms = timeout_ms};
-    if (a->spec.ops->rest_service(&a->spec, &o, text) != ERR_NONE) {
+    if (a->spec.ops->service->select(&a->spec, &o, text) != ERR_NONE) {
         return NULL;
     }
     const char *setting = TEXT_FORMAT("%surl", o.prefix);

@@ -1,9 +1,9 @@
 /* Requests of the actions that change a REST service, such as Kafka Connect, instead of a broker.
  *
- * Such a kind has rest_service(), query() and send(). The engine shows the service's addresses in
+ * Such a kind has a `service`, query() and send(). The engine shows the service's addresses in
  * the preview, records them, and refuses an undo at other addresses. To read a change back, set
  * plan->needs_verification and supply advance(), whose reason for BATCH_STEP_STOP follows "The
- * request was accepted, but". advice() receives the HTTP status, or 0. */
+ * request was accepted, but". */
 #pragma once
 
 #include "console/client/rest_client.h"

@@ -2,21 +2,15 @@
 
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
-
-static const struct action_registration *kinds;
-
-void action_kind_register(struct action_registration *registration)
-{
-    static const struct action_registration **end = &kinds;
-    *end = registration;
-    end = &registration->next;
-}
+#include "console/core/feature.h"
 
 const struct action_ops *action_kind_named(const char *name)
 {
-    for (const struct action_registration *kind = kinds; kind != NULL; kind = kind->next) {
-        if (strcmp(kind->ops->name, name) == 0) {
-            return kind->ops;
+    FEATURES_EACH(kinds, actions) {
+        for (auto kind = kinds; *kind != NULL; kind++) {
+            if (strcmp((*kind)->name, name) == 0) {
+                return *kind;
+            }
         }
     }
     return NULL;

@@ -4,12 +4,17 @@
 
 bool action_reversible(const struct action *a)
 {
-    return a->spec.ops->undo != NULL && a->plan.irreversible == NULL;
+    return a->spec.ops->replay.undo != NULL && a->plan.irreversible == NULL;
 }
 
 bool action_copies_locally(const struct action *a)
 {
     return a->spec.ops != NULL && a->spec.ops->local_copy_rate != NULL;
+}
+
+bool action_has_sensitive_values(const struct action *a)
+{
+    return a->spec.ops->service != NULL && a->spec.ops->service->has_sensitive_values;
 }
 
 bool action_is_running(const struct action *a)
@@ -20,7 +25,7 @@ bool action_is_running(const struct action *a)
 bool action_supports_resume(const struct action *a)
 {
     return a->plan.needs_verification && a->plan.irreversible == NULL && !a->plan_completed &&
-           a->spec.ops->resume != NULL && a->spec.ops->rest_service == NULL &&
+           a->spec.ops->replay.resume != NULL && a->spec.ops->service == NULL &&
            !action_plan_is_mixed(&a->plan);
 }
 
@@ -45,7 +50,7 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
                 a->result == ACTION_UNKNOWN);
     }
     return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING ||
-           (a->state == ACTION_PREVIEW && a->plan.pending && a->spec.ops->query != NULL);
+           (a->state == ACTION_PREVIEW && a->plan.pending && a->spec.ops->reads.query != NULL);
 }
 
 const char *action_required_name(const struct action *a)
@@ -63,7 +68,7 @@ const char *action_required_name(const struct action *a)
 
 const char *action_awaited_node(const struct action *a)
 {
-    return text_or(a->spec.ops->awaited_node, "all brokers");
+    return text_or(a->spec.ops->reads.awaited_node, "all brokers");
 }
 
 /* The progress of a running action shows the rows by their index in the plan. */
@@ -75,12 +80,12 @@ static bool lists_all_rows(const struct action *a)
 int action_listed_count(const struct action *a)
 {
     int rows = lists_all_rows(a) ? a->plan.row_count : a->plan.listed_count;
-    return (a->spec.ops->row != NULL ? rows : 0) + a->plan.omission_count;
+    return (a->spec.ops->preview.row != NULL ? rows : 0) + a->plan.omission_count;
 }
 
 bool action_lists_results(const struct action *a)
 {
-    return a->state == ACTION_OUTCOME && a->touched && a->spec.ops->rows_have_results;
+    return a->state == ACTION_OUTCOME && a->touched && a->spec.ops->preview.rows_have_results;
 }
 
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
@@ -101,7 +106,7 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
         text_add(out, "-%d", (int)r->partition);
     }
     text_add(out, "  ");
-    a->spec.ops->row(r, out);
+    a->spec.ops->preview.row(r, out);
     if (r->consequence != NULL) {
         text_add(out, "  %s", r->consequence);
     }

@@ -70,8 +70,9 @@ char *action_kafka_file(const struct action *a, bool rollback)
 {
     const struct action_ops *ops = a->spec.ops;
     struct bytes out = {0};
-    if (ops->kafka_file != NULL || ops->send == NULL) {
-        (ops->kafka_file != NULL ? ops->kafka_file : format_partitions)(&a->plan, rollback, &out);
+    if (ops->preview.kafka_file != NULL || ops->send == NULL) {
+        (ops->preview.kafka_file != NULL ? ops->preview.kafka_file
+                                         : format_partitions)(&a->plan, rollback, &out);
         bytes_append(&out, "", 1);
     }
     return (char *)out.data;
@@ -160,7 +161,8 @@ char *action_kafka_command(const struct action *a)
     const struct action_ops *ops = a->spec.ops;
     struct bytes out = {0};
     if (!action_plan_is_mixed(&a->plan)) {
-        (ops->kafka_command != NULL ? ops->kafka_command : kafka_command_partitions)(a, &out);
+        (ops->preview.kafka_command != NULL ? ops->preview.kafka_command
+                                            : kafka_command_partitions)(a, &out);
     }
     bytes_printf(&out, "%s", out.size == 0 ? KAFKA_COMMAND_NONE : "");
     return (char *)out.data;

@@ -56,7 +56,7 @@ static const char *describe_lasting_effect(const struct action_spec *spec, char 
 {
     const struct action_ops *ops = spec->undo ? action_kind_named(spec->entry->kind) : NULL;
     if (ops == NULL || !spec->entry->shortens_retention) {
-        return ops == NULL ? NULL : ops->lasting_effect;
+        return ops == NULL ? NULL : ops->replay.lasting_effect;
     }
     text_format(out, "any deletion or compaction of data under these settings");
     if (spec->entry->estimated_records > 0) {
@@ -151,7 +151,7 @@ const char *action_irreversible_reason(const struct action *a)
 {
     const struct action_ops *ops = a->spec.ops;
     return a->plan.irreversible != NULL ? a->plan.irreversible
-           : ops->undo == NULL          ? ops->irreversible
+           : ops->replay.undo == NULL   ? ops->replay.irreversible
                                         : NULL;
 }
 
@@ -159,8 +159,8 @@ const char *undo_irreversible_reason(const struct change_entry *entry)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
     return entry->irreversible[0] != '\0' ? entry->irreversible
-           : ops != NULL && ops->irreversible != NULL
-               ? ops->irreversible
+           : ops != NULL && ops->replay.irreversible != NULL
+               ? ops->replay.irreversible
                : "the change journal does not have an earlier state to restore";
 }
 
@@ -174,7 +174,7 @@ enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry
                             struct err_text *text)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
-    if (undo && (!entry->reversible || ops == NULL || ops->undo == NULL)) {
+    if (undo && (!entry->reversible || ops == NULL || ops->replay.undo == NULL)) {
         err_set(text, "action %s (%.200s) cannot be undone: %s", entry->id, entry->title,
                 undo_irreversible_reason(entry));
     } else if (undo && entry->undone_by[0] != '\0') {
@@ -185,7 +185,7 @@ enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry
                 entry->title);
     } else if (!undo && entry->is_procedure) {
         err_set(text, "run this command in a shell: barnabas change continue %s", entry->id);
-    } else if (!undo && (ops == NULL || ops->resume == NULL)) {
+    } else if (!undo && (ops == NULL || ops->replay.resume == NULL)) {
         err_set(text,
                 "action %s (%.200s) cannot be continued from the change journal; check its result",
                 entry->id, entry->title);
@@ -196,7 +196,7 @@ enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry
         spec->broker = entry->broker;
         spec->entry = entry;
         spec->undo = undo;
-        enum err e = (undo ? ops->undo : ops->resume)(spec, text);
+        enum err e = (undo ? ops->replay.undo : ops->replay.resume)(spec, text);
         if (e != ERR_NONE) {
             spec->entry = NULL;
             action_spec_free(spec);

@@ -87,7 +87,7 @@ static void add_preview(struct lines *l, const struct action *a)
     } else if (needs_name(a)) {
         text_add(last, "Press y, then type the name to confirm. Esc cancels.");
     } else {
-        const char *hint = a->spec.ops->confirm_hint;
+        const char *hint = a->spec.ops->preview.confirm_hint;
         text_add(last, "%s   c: Kafka command   Any other key: cancel", text_or(hint, "y: apply"));
     }
 }
@@ -223,7 +223,7 @@ static void add_outcome(struct lines *l, const struct action *a)
         text_add(add_line(l, "", STYLE_NORMAL), "%s", a->advice);
     }
     if (watched) {
-        text_add(add_line(l, a->spec.ops->state_label, STYLE_NORMAL), "%s",
+        text_add(add_line(l, text_or(a->spec.ops->outcome.state_label, "now"), STYLE_NORMAL), "%s",
                  a->observed[0] == '\0' ? "verifying..." : a->observed);
     }
     add_journal_commands(l, a);

@@ -71,7 +71,7 @@ static bool begin_plan(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, int rows)
 {
     action_resource_begin(plan, rows);
-    plan->irreversible = spec->ops->irreversible; /* It is repeated instead of resumed. */
+    plan->irreversible = spec->ops->replay.irreversible; /* It is repeated instead of resumed. */
     plan->needs_verification = !spec->copy.no_wait;
     bool is_read = is_fresh(spec, m, 1, plan->notice);
     plan->pending = !is_read && plan->notice[0] == '\0';
@@ -481,25 +481,28 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
 }
 
 #define FOLLOWED                                                                                   \
-    .data_size = sizeof(struct backup_spec), .parse = parse, .poll_scope = poll_scope,             \
-    .is_fresh = is_fresh, .row = format_row, .send = send_steps, .read_response = read_step,       \
-    .verify = verify, .state_label = "now", .done = done, .failed = "Request failed",              \
-    .unknown = "The command can be repeated safely."
+    .data_size = sizeof(struct backup_spec), .parse = parse, .reads.poll_scope = poll_scope,       \
+    .reads.is_fresh = is_fresh, .preview.row = format_row, .send = send_steps,                     \
+    .read_response = read_step, .verify = verify, .outcome.done = done,                            \
+    .outcome.unknown = "The command can be repeated safely."
 
-ACTION_KIND(action_backup_restore) = {
+const struct action_ops action_backup_restore = {
     FOLLOWED,
     .name = "backup-restore",
-    .needs.parts = 1u << MODEL_LOG_DIRS,
-    .query = query_catalog,
-    .reads_store = true,
+    .reads.needs.parts = 1u << MODEL_LOG_DIRS,
+    .reads.query = query_catalog,
+    .reads.store = true,
     .plan = plan_restore,
     .advance = follow_restore,
     .can_validate = true,
-    .api = "RestoreTopic",
-    .irreversible = "remove a restored topic with `topic delete`"};
-ACTION_KIND(action_backup_take_over) = {FOLLOWED,
-                                        .name = "backup-take-over",
-                                        .plan = plan_take_over,
-                                        .advance = follow,
-                                        .api = "TakeOverTopic",
-                                        .irreversible = "the copies replace the borrowed segments"};
+    .outcome.api = "RestoreTopic",
+    .replay.irreversible = "remove a restored topic with `topic delete`",
+};
+const struct action_ops action_backup_take_over = {
+    FOLLOWED,
+    .name = "backup-take-over",
+    .plan = plan_take_over,
+    .advance = follow,
+    .outcome.api = "TakeOverTopic",
+    .replay.irreversible = "the copies replace the borrowed segments",
+};

@@ -106,17 +106,17 @@ static bool verify_claim(const struct action *a, UNUSED const struct model *m, c
     return !is_foreign;
 }
 
-ACTION_KIND(action_backup_claim) = {
+const struct action_ops action_backup_claim = {
     .name = "backup-claim",
-    .query = query_owner,
-    .reads_store = true,
+    .reads.query = query_owner,
+    .reads.store = true,
     .plan = plan_claim,
     .send = send_claim,
     .verify = verify_claim,
-    .state_label = "now",
-    .failed = "Claim failed",
-    .api = "ClaimPrefix",
-    .irreversible = "run `backup claim` in the other cluster instead"};
+    .outcome.failed = "Claim failed",
+    .outcome.api = "ClaimPrefix",
+    .replay.irreversible = "run `backup claim` in the other cluster instead",
+};
 
 /* Sets q->data to the first page of the catalog, which has the cluster's key prefix. */
 static void read_prefix(struct action_query *q, const void *response, UNUSED void *item)
@@ -192,16 +192,18 @@ static void report_fork(const struct action *a, char headline[TEXT_MAX])
              TEXT_SAFE(((const struct fork_result *)a->spec.data)->key_prefix));
 }
 
-ACTION_KIND(action_backup_fork) = {.name = "backup-fork",
-                                   .data_size = sizeof(struct fork_result),
-                                   .query = query_prefix,
-                                   .reads_store = true,
-                                   .plan = plan_fork,
-                                   .send = send_fork,
-                                   .read_response = read_fork,
-                                   .verify = verify_fork,
-                                   .state_label = "key prefix",
-                                   .done = report_fork,
-                                   .failed = "Fork failed",
-                                   .api = "ClaimPrefix",
-                                   .irreversible = "the cluster keeps its new key prefix"};
+const struct action_ops action_backup_fork = {
+    .name = "backup-fork",
+    .data_size = sizeof(struct fork_result),
+    .reads.query = query_prefix,
+    .reads.store = true,
+    .plan = plan_fork,
+    .send = send_fork,
+    .read_response = read_fork,
+    .verify = verify_fork,
+    .outcome.state_label = "key prefix",
+    .outcome.done = report_fork,
+    .outcome.failed = "Fork failed",
+    .outcome.api = "ClaimPrefix",
+    .replay.irreversible = "the cluster keeps its new key prefix",
+};

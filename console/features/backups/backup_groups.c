@@ -1,8 +1,8 @@
 #include "console/features/backups/backup_groups.h"
 
 #include "console/base/time_format.h"
+#include "console/core/engine/action_ops.h"
 #include "console/core/engine/undo.h"
-#include "console/features/kinds.h"
 
 enum { NAMED_TOPICS_MAX = 5 };
 

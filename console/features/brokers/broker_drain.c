@@ -38,7 +38,7 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-#define DRAIN .name = "drain", .plan = plan_drain, .empties_broker = true, REBALANCE_OPS
+#define DRAIN .name = "drain", .plan = plan_drain, .replay.empties_broker = true, REBALANCE_OPS
 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
 {
@@ -54,9 +54,10 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
-    static const struct action_ops asking = {DRAIN, CONTROLLER_PLAN_OPS, .query = query};
+    static const struct action_ops asking = {DRAIN, CONTROLLER_PLAN_OPS, .reads.query = query};
     controller_plan_resolve(spec, m, &asking, HEALING_DRAIN);
     return ERR_NONE;
 }
 
-ACTION_KIND(action_drain) = {DRAIN, .arguments = {action_spec_set_broker}, .resolve = resolve};
+const struct action_ops action_drain = {DRAIN, .arguments = {action_spec_set_broker},
+                                        .resolve = resolve};

@@ -183,20 +183,20 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return leads == a->plan.row_count - a->plan.change_count;
 }
 
-ACTION_KIND(action_evacuate) = {
+const struct action_ops action_evacuate = {
     .name = "evacuate",
     .arguments = {action_spec_set_broker},
     .resolve = resolve_evacuation,
     .repeats_resolve = true,
     .plan = plan_evacuation,
-    .row = action_format_leader_row,
-    .confirm_hint = "y: evacuate",
+    .preview.row = action_format_leader_row,
+    .preview.confirm_hint = "y: evacuate",
     .verify = verify,
-    .state_label = "leaders",
-    .done = evacuation_format_success,
-    .failed = "Evacuation failed",
-    .undo = evacuation_replay,
-    .resume = evacuation_replay,
+    .outcome.state_label = "leaders",
+    .outcome.done = evacuation_format_success,
+    .outcome.failed = "Evacuation failed",
+    .replay.undo = evacuation_replay,
+    .replay.resume = evacuation_replay,
     PARTITION_REQUEST_OPS,
 };
 
@@ -264,7 +264,7 @@ static bool verify_pair(const struct action *a, const struct model *m, char now[
     return count == a->plan.row_count - a->plan.change_count;
 }
 
-ACTION_KIND(action_transfer_leaders) = {
+const struct action_ops action_transfer_leaders = {
     .name = "transfer-leaders",
     .data_size = sizeof(struct broker_pair),
     .arguments = {action_spec_set_broker},
@@ -272,11 +272,11 @@ ACTION_KIND(action_transfer_leaders) = {
     .resolve = resolve_pair,
     .repeats_resolve = true,
     .plan = plan_pair,
-    .row = action_format_leader_row,
-    .confirm_hint = "y: move leaders",
+    .preview.row = action_format_leader_row,
+    .preview.confirm_hint = "y: move leaders",
     .verify = verify_pair,
-    .state_label = "leaders",
-    .done = format_moved,
-    .failed = "Moving the leaders failed",
+    .outcome.state_label = "leaders",
+    .outcome.done = format_moved,
+    .outcome.failed = "Moving the leaders failed",
     PARTITION_REPLAY_OPS,
 };

@@ -33,9 +33,10 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
     static const struct action_ops asking = {FILL, CONTROLLER_PLAN_OPS,
-                                             .query = controller_plan_query};
+                                             .reads.query = controller_plan_query};
     controller_plan_resolve(spec, m, &asking, HEALING_FILL);
     return ERR_NONE;
 }
 
-ACTION_KIND(action_spread) = {FILL, .arguments = {action_spec_set_broker}, .resolve = resolve};
+const struct action_ops action_spread = {FILL, .arguments = {action_spec_set_broker},
+                                         .resolve = resolve};

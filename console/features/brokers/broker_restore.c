@@ -90,9 +90,11 @@ static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-ACTION_KIND(action_restore) = {.name = "balance-leaders",
-                               .arguments = {action_spec_set_broker},
-                               .resolve = resolve,
-                               .repeats_resolve = true,
-                               .plan = plan_share,
-                               REBALANCE_OPS};
+const struct action_ops action_restore = {
+    .name = "balance-leaders",
+    .arguments = {action_spec_set_broker},
+    .resolve = resolve,
+    .repeats_resolve = true,
+    .plan = plan_share,
+    REBALANCE_OPS,
+};

@@ -11,6 +11,7 @@
 #include "console/core/engine/undo.h"
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
+#include "console/features/kinds.h"
 #include "console/features/partitions/partition_replay.h"
 
 static enum healing_operation operation_of(const struct action_spec *spec)
@@ -338,26 +339,29 @@ static void omit_kafka_command(UNUSED const struct action *a, UNUSED struct byte
 /* hand_off shares its name with the kind that reorders replicas, so that a rolling restart can
  * undo the evacuations of both methods. */
 #define EVACUATION_OPS                                                                             \
-    .data_size = sizeof(enum healing_operation), .needs.broken_links = true,                       \
-    .plan = plan_evacuation, .row = action_format_leader_row, .advance = advance,                  \
-    .verify = verify, .state_label = "leaders", .api = "AlterSelfHealing",                         \
-    .unknown = "The request may have succeeded. Repeating the command is safe.",                   \
-    .undo = evacuation_replay, .resume = evacuation_replay, .checks_topic_ids = true
+    .data_size = sizeof(enum healing_operation), .reads.needs.broken_links = true,                 \
+    .plan = plan_evacuation, .preview.row = action_format_leader_row, .advance = advance,          \
+    .verify = verify, .outcome.state_label = "leaders", .outcome.api = "AlterSelfHealing",         \
+    .outcome.unknown = "The request may have succeeded. Repeating the command is safe.",           \
+    .replay.undo = evacuation_replay, .replay.resume = evacuation_replay,                          \
+    .replay.checks_topic_ids = true
 
-static const struct action_ops hand_off = {.name = "evacuate",
-                                           .kafka_command = omit_kafka_command,
-                                           .confirm_hint = "y: evacuate",
-                                           .done = evacuation_format_success,
-                                           .failed = "Evacuation failed",
-                                           EVACUATION_OPS};
-ACTION_REGISTER(hand_off);
+static const struct action_ops hand_off = {
+    .name = "evacuate",
+    .preview.kafka_command = omit_kafka_command,
+    .preview.confirm_hint = "y: evacuate",
+    .outcome.done = evacuation_format_success,
+    .outcome.failed = "Evacuation failed",
+    EVACUATION_OPS,
+};
 
-static const struct action_ops hand_back = {.name = "return-leaders",
-                                            .confirm_hint = "y: return leaders",
-                                            .done = format_returned,
-                                            .failed = "Returning the leaders failed",
-                                            EVACUATION_OPS};
-ACTION_REGISTER(hand_back);
+const struct action_ops action_return_leaders = {
+    .name = "return-leaders",
+    .preview.confirm_hint = "y: return leaders",
+    .outcome.done = format_returned,
+    .outcome.failed = "Returning the leaders failed",
+    EVACUATION_OPS,
+};
 
 bool evacuation_is_possible(const struct action_spec *spec, const struct model *m)
 {
@@ -367,8 +371,8 @@ bool evacuation_is_possible(const struct action_spec *spec, const struct model *
 
 void evacuation_select(struct action_spec *spec, enum healing_operation operation)
 {
-    enum healing_operation *data =
-        action_spec_set_kind(spec, operation == HEALING_RETURN_LEADERS ? &hand_back : &hand_off);
+    enum healing_operation *data = action_spec_set_kind(
+        spec, operation == HEALING_RETURN_LEADERS ? &action_return_leaders : &hand_off);
     *data = operation;
 }
 

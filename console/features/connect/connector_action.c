@@ -119,8 +119,8 @@ enum err connector_undo(struct action_spec *spec, struct err_text *text)
                             text);
 }
 
-enum err connector_service(const struct action_spec *spec, struct rest_options *o,
-                           struct err_text *text)
+static enum err select_cluster(const struct action_spec *spec, struct rest_options *o,
+                               struct err_text *text)
 {
     static struct connect_endpoint endpoint; /* The engine copies the prefix at once. */
     const struct connector_args *args = spec->data;
@@ -351,7 +351,7 @@ void connector_send(struct admin_request *r, const struct action *a)
     action_rest_send(r, a, request->method, request->path, body);
 }
 
-const char *connector_advice(int16_t status)
+static const char *advise(int16_t status)
 {
     return status == 409
                ? "Nothing was changed. If the workers are rebalancing, try again in a few seconds."
@@ -359,6 +359,9 @@ const char *connector_advice(int16_t status)
                ? "Nothing was changed. Stopping needs Kafka Connect 3.5, and changing offsets 3.6."
                : "Nothing was changed.";
 }
+
+const struct action_service connector_service = {
+    .select = select_cluster, .advice = advise, .has_sensitive_values = true};
 
 enum connector_progress connector_check_status(const struct model_connector *c,
                                                const struct connector_args *args, bool is_new,

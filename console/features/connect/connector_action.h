@@ -105,24 +105,21 @@ bool connector_has_settled(struct action *a, enum connector_progress progress, b
 
 /* Operations of struct action_ops. */
 enum err connector_set_id(struct action_spec *spec, const char *word, struct err_text *text);
-enum err connector_service(const struct action_spec *spec, struct rest_options *o,
-                           struct err_text *text);
+extern const struct action_service connector_service;
 void connector_query(struct action_query *q, const struct action_spec *spec, const struct model *m);
 void connector_format_row(const struct action_row *row, char out[TEXT_MAX]);
 void connector_send(struct admin_request *r, const struct action *a);
 enum batch_step connector_advance(struct action *a, const struct model *m, char why[TEXT_MAX]);
 bool connector_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 void connector_report_restart(const struct action *a, char headline[TEXT_MAX]);
-const char *connector_advice(int16_t status);
 enum err connector_undo(struct action_spec *spec, struct err_text *text);
 
 #define CONNECTOR_SERVICE_OPS(kind)                                                                \
     .name = "connector-" kind, .data_size = sizeof(struct connector_args),                         \
-    .arguments = {connector_set_id}, .rest_service = connector_service,                            \
-    .awaited_node = "Kafka Connect", .extra_timeout_ms = ADMIN_TIMEOUT_MS,                         \
-    .row = connector_format_row, .failed = "The change failed",                                    \
-    .lasting_effect = "what connectors read, wrote or missed in the meantime",                     \
-    .rest_advice = connector_advice, .has_sensitive_values = true
+    .arguments = {connector_set_id}, .service = &connector_service,                                \
+    .reads.awaited_node = "Kafka Connect", .reads.extra_timeout_ms = ADMIN_TIMEOUT_MS,             \
+    .preview.row = connector_format_row, .outcome.failed = "The change failed",                    \
+    .replay.lasting_effect = "what connectors read, wrote or missed in the meantime"
 #define CONNECTOR_OPS(kind)                                                                        \
     CONNECTOR_SERVICE_OPS(kind), .send = connector_send, .advance = connector_advance,             \
-                                 .verify = connector_verify, .state_label = "connector"
+        .verify = connector_verify, .outcome.state_label = "connector"

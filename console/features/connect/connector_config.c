@@ -424,11 +424,16 @@ static enum err undo_delete(struct action_spec *spec, struct err_text *text)
     return ERR_NONE;
 }
 
-ACTION_KIND(action_connector_create) = {CONNECTOR_OPS("create"), .parse = parse, .query = query,
-                                        .plan = plan_create, .undo = undo_create};
+const struct action_ops action_connector_create = {
+    CONNECTOR_OPS("create"),    .parse = parse, .reads.query = query, .plan = plan_create,
+    .replay.undo = undo_create,
+};
 
-ACTION_KIND(action_connector_config) = {CONNECTOR_OPS("config"), .parse = parse, .query = query,
-                                        .plan = plan_alter, .undo = connector_undo};
+const struct action_ops action_connector_config = {
+    CONNECTOR_OPS("config"),       .parse = parse, .reads.query = query, .plan = plan_alter,
+    .replay.undo = connector_undo,
+};
 
-ACTION_KIND(action_connector_delete) = {CONNECTOR_OPS("delete"), .query = connector_query,
-                                        .plan = plan_delete, .undo = undo_delete};
+const struct action_ops action_connector_delete = {CONNECTOR_OPS("delete"),
+                                                   .reads.query = connector_query,
+                                                   .plan = plan_delete, .replay.undo = undo_delete};

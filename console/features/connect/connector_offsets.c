@@ -318,9 +318,11 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
     return true;
 }
 
-ACTION_KIND(action_connector_offsets) = {CONNECTOR_OPS("offsets"), .parse = parse,
-                                         .poll_scope = poll_scope, .query = query,
-                                         .plan = plan_offsets,     .undo = connector_undo};
+const struct action_ops action_connector_offsets = {
+    CONNECTOR_OPS("offsets"), .parse = parse,       .reads.poll_scope = poll_scope,
+    .reads.query = query,     .plan = plan_offsets, .replay.undo = connector_undo,
+};
 
-const struct action_ops action_connector_reset = {CONNECTOR_OPS("offsets"), .query = query,
-                                                  .plan = plan_offsets, .undo = connector_undo};
+const struct action_ops action_connector_reset = {CONNECTOR_OPS("offsets"), .reads.query = query,
+                                                  .plan = plan_offsets,
+                                                  .replay.undo = connector_undo};

@@ -20,6 +20,7 @@
 #include "console/core/poller/connect_poller.h"
 #include "console/core/poller/responses/connect.h"
 #include "console/features/connect/connector_action.h"
+#include "console/features/kinds.h"
 
 #define RESTART "restart" /* The to_text of a row that sets no state. */
 
@@ -262,15 +263,14 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
 }
 
 #define SET_OPS(kind)                                                                              \
-    CONNECTOR_SERVICE_OPS(kind), .query = query, .plan = plan_set, .send = send_first,             \
+    CONNECTOR_SERVICE_OPS(kind), .reads.query = query, .plan = plan_set, .send = send_first,       \
                                  .read_response = read_response, .advance = advance,               \
-                                 .verify = verify, .state_label = "connectors"
-static const struct action_ops restart_set = {SET_OPS("restart-many"),
-                                              .done = connector_report_restart,
-                                              .irreversible = "a restart cannot be reversed"};
-ACTION_REGISTER(restart_set);
-static const struct action_ops state_set = {SET_OPS("state-many"), .undo = connector_undo};
-ACTION_REGISTER(state_set);
+                                 .verify = verify, .outcome.state_label = "connectors"
+const struct action_ops action_connectors_restart = {
+    SET_OPS("restart-many"), .outcome.done = connector_report_restart,
+    .replay.irreversible = "a restart cannot be reversed"};
+const struct action_ops action_connectors_state = {SET_OPS("state-many"),
+                                                   .replay.undo = connector_undo};
 
 enum err connector_set_resolve(struct action_spec *spec, UNUSED const struct model *m,
                                struct err_text *text)
@@ -281,7 +281,7 @@ enum err connector_set_resolve(struct action_spec *spec, UNUSED const struct mod
         return ERR_FAIL(text, ERR_INVALID, "a task number applies to only one connector");
     }
     if (!spec->undo && !args->has_task && (spec->mark_count > 1 || strchr(args->id, '*') != NULL)) {
-        spec->ops = args->state == NULL ? &restart_set : &state_set;
+        spec->ops = args->state == NULL ? &action_connectors_restart : &action_connectors_state;
     }
     return ERR_NONE;
 }

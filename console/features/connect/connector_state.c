@@ -109,17 +109,20 @@ static bool plan_state(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-ACTION_KIND(action_connector_restart) = {CONNECTOR_OPS("restart"),
-                                         .parse = parse_restart,
-                                         .query = connector_query,
-                                         .plan = plan_restart,
-                                         .resolve = connector_set_resolve,
-                                         .done = connector_report_restart,
-                                         .irreversible = "a restart cannot be reversed"};
+const struct action_ops action_connector_restart = {
+    CONNECTOR_OPS("restart"),
+    .parse = parse_restart,
+    .reads.query = connector_query,
+    .plan = plan_restart,
+    .resolve = connector_set_resolve,
+    .outcome.done = connector_report_restart,
+    .replay.irreversible = "a restart cannot be reversed",
+};
 
 #define STATE_OPS                                                                                  \
-    CONNECTOR_OPS("state"), .parse = parse_state, .query = connector_query, .plan = plan_state,    \
-                            .resolve = connector_set_resolve, .undo = undo_state
-ACTION_KIND(action_connector_pause) = {STATE_OPS};
+    CONNECTOR_OPS("state"), .parse = parse_state,                                                  \
+        .reads.query = connector_query, .plan = plan_state, .resolve = connector_set_resolve,      \
+        .replay.undo = undo_state
+const struct action_ops action_connector_pause = {STATE_OPS};
 const struct action_ops action_connector_stop = {STATE_OPS};
 const struct action_ops action_connector_resume = {STATE_OPS};

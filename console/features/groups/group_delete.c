@@ -101,20 +101,20 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return !exists;
 }
 
-ACTION_KIND(action_group_delete) = {
+const struct action_ops action_group_delete = {
     .name = "group-delete",
     .arguments = {action_spec_set_group},
     .resolve = resolve_deletion,
-    .poll_scope = action_poll_group,
+    .reads.poll_scope = action_poll_group,
     ACTION_READS_GROUP,
     .plan = plan_deletion,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: delete",
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: delete",
     .send = send_request,
     .read_response = read_response,
     .verify = verify,
-    .state_label = "group",
-    .failed = "Deletion failed",
-    .api = "DeleteGroups",
-    .irreversible = "the change journal does not keep the offsets",
+    .outcome.state_label = "group",
+    .outcome.failed = "Deletion failed",
+    .outcome.api = "DeleteGroups",
+    .replay.irreversible = "the change journal does not keep the offsets",
 };

@@ -133,20 +133,20 @@ static const char *advise(enum kafka_error code)
     }
 }
 
-ACTION_KIND(action_group_remove_member) = {
+const struct action_ops action_group_remove_member = {
     .name = "group-remove-member",
     .parse = parse,
-    .poll_scope = action_poll_group,
+    .reads.poll_scope = action_poll_group,
     ACTION_READS_GROUP,
     .plan = plan_removal,
-    .row = format_row,
-    .confirm_hint = "y: remove",
+    .preview.row = format_row,
+    .preview.confirm_hint = "y: remove",
     .send = send_request,
     .read_response = read_response,
     .verify = verify,
-    .state_label = "group",
-    .failed = "Removal failed",
-    .api = "LeaveGroup version 3",
-    .advice = advise,
-    .irreversible = "only a consumer can join its group",
+    .outcome.state_label = "group",
+    .outcome.failed = "Removal failed",
+    .outcome.api = "LeaveGroup version 3",
+    .outcome.advice = advise,
+    .replay.irreversible = "only a consumer can join its group",
 };

@@ -80,7 +80,7 @@ static enum err resume(struct action_spec *spec, struct err_text *text)
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
     action_spec_set_kind(spec, &action_reset);
-    return action_reset.undo(spec, text);
+    return action_reset.replay.undo(spec, text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -479,27 +479,28 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              a->plan.rows->after, describe_written(a, TEXT_BUFFER));
 }
 
-ACTION_KIND(action_group_skip) = {
+const struct action_ops action_group_skip = {
     .name = "group-skip",
     .data_size = sizeof(struct skip),
     .arguments = {action_spec_set_group, action_spec_set_partition},
     .parse = parse,
-    .needs.parts = 1u << MODEL_ACLS,
-    .poll_scope = poll_scope,
-    .query = query,
+    .reads.needs.parts = 1u << MODEL_ACLS,
+    .reads.poll_scope = poll_scope,
+    .reads.query = query,
     ACTION_READS_GROUP,
-    .extra_timeout_ms = READ_TIMEOUT_MS,
+    .reads.extra_timeout_ms = READ_TIMEOUT_MS,
     .plan = plan_skip,
-    .row = reset_offsets_format_row,
+    .preview.row = reset_offsets_format_row,
     .send = send_step,
     .advance = advance,
     .verify = verify,
-    .state_label = "committed",
-    .done = format_success,
-    .failed = "The skip failed",
-    .api = "OffsetCommit",
-    .unknown = "The offset may have moved. Repeat the command; it skips no further records.",
-    .undo = undo,
-    .resume = resume,
-    .lasting_effect = "the copies in the dead-letter topic",
+    .outcome.state_label = "committed",
+    .outcome.done = format_success,
+    .outcome.failed = "The skip failed",
+    .outcome.api = "OffsetCommit",
+    .outcome.unknown =
+        "The offset may have moved. Repeat the command; it skips no further records.",
+    .replay.undo = undo,
+    .replay.resume = resume,
+    .replay.lasting_effect = "the copies in the dead-letter topic",
 };

@@ -57,13 +57,13 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     FOR_EACH(row, spec->entry->rows, spec->entry->row_count) {
         add_group(reset, row->group);
     }
-    return action_reset.undo(spec, text);
+    return action_reset.replay.undo(spec, text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     const struct reset *reset = spec->data;
-    action_reset.poll_scope(spec, scope);
+    action_reset.reads.poll_scope(spec, scope);
     for (int i = 0; i < reset->group_count; i++) {
         poll_scope_add_group(scope, reset->groups[i]);
     }
@@ -101,7 +101,7 @@ static bool narrow_spec(struct action_spec *one, const struct action_spec *spec,
                 entry->row_count++;
             }
         }
-        action_reset.undo(one, text);
+        action_reset.replay.undo(one, text);
     }
     return action_spec_set_group(one, group, text) == ERR_NONE;
 }
@@ -272,23 +272,22 @@ static void kafka_command(const struct action *a, struct bytes *out)
                                    .plan = plan_of(one),
                                    .bootstrap = a->bootstrap,
                                    .command_config = a->command_config};
-        action_reset.kafka_command(&own, out);
+        action_reset.preview.kafka_command(&own, out);
     }
 }
 
-static const struct action_ops reset_groups = {
+const struct action_ops action_reset_groups = {
     .name = "reset-groups",
-    .poll_scope = poll_scope,
-    .is_fresh = is_fresh,
-    .awaited_node = "the group coordinators",
+    .reads.poll_scope = poll_scope,
+    .reads.is_fresh = is_fresh,
+    .reads.awaited_node = "the group coordinators",
     .plan = plan_resets,
-    .kafka_command = kafka_command,
+    .preview.kafka_command = kafka_command,
     .send = send_requests,
-    .lasting_effect = "any processing of records by consumers since the reset",
-    .undo = undo,
+    .replay.lasting_effect = "any processing of records by consumers since the reset",
+    .replay.undo = undo,
     RESET_OFFSETS_OPS,
 };
-ACTION_REGISTER(reset_groups);
 
 /* Finds the groups that match the pattern: those of the file, or else those of the cluster. */
 static enum err select_groups(struct action_spec *spec, const struct model *m,
@@ -297,7 +296,7 @@ static enum err select_groups(struct action_spec *spec, const struct model *m,
     struct reset *reset = spec->data;
     int count = reset->path != NULL ? reset->list.count : m->group_count;
     reset->groups = arena_array(&spec->arena, (size_t)count + 1, sizeof(char *));
-    spec->ops = &reset_groups;
+    spec->ops = &action_reset_groups;
     for (int i = 0; i < count; i++) {
         const char *group = reset->path != NULL ? reset->list.items[i].group : m->groups[i].group;
         if (group == NULL) {
@@ -345,11 +344,15 @@ static enum err parse_file(struct action_spec *spec, struct err_text *text)
     return action_reset.parse(spec, text);
 }
 
-const struct action_ops action_reset_matching = {.data_size = sizeof(struct reset),
-                                                 .parse = parse,
-                                                 .resolve = resolve,
-                                                 .poll_scope = poll_scope};
-const struct action_ops action_reset_file = {.data_size = sizeof(struct reset),
-                                             .parse = parse_file,
-                                             .resolve = select_groups,
-                                             .poll_scope = poll_scope};
+const struct action_ops action_reset_matching = {
+    .data_size = sizeof(struct reset),
+    .parse = parse,
+    .resolve = resolve,
+    .reads.poll_scope = poll_scope,
+};
+const struct action_ops action_reset_file = {
+    .data_size = sizeof(struct reset),
+    .parse = parse_file,
+    .resolve = select_groups,
+    .reads.poll_scope = poll_scope,
+};

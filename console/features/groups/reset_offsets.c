@@ -849,20 +849,21 @@ bool reset_offsets_verify(const struct action *a, const struct model *m, char no
     return matching == a->plan.row_count;
 }
 
-ACTION_KIND(action_reset) = {
+const struct action_ops action_reset = {
     .name = "reset",
     .parse = parse,
     .resolve = resolve,
-    .poll_scope = poll_scope,
+    .reads.poll_scope = poll_scope,
     .plan = plan_reset,
     ACTION_READS_GROUP,
-    .kafka_command = kafka_command,
+    .preview.kafka_command = kafka_command,
     .send = send_request,
-    .done = format_success,
-    .unknown = "The reset may have succeeded and will not be retried. Check the group's committed "
-               "offsets.",
-    .lasting_effect = "any processing of records by consumers since the reset",
-    .undo = undo,
+    .outcome.done = format_success,
+    .outcome.unknown =
+        "The reset may have succeeded and will not be retried. Check the group's committed "
+        "offsets.",
+    .replay.lasting_effect = "any processing of records by consumers since the reset",
+    .replay.undo = undo,
     RESET_OFFSETS_OPS,
 };
 

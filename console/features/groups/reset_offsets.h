@@ -34,8 +34,9 @@ bool reset_offsets_verify(const struct action *a, const struct model *m, char no
 const char *reset_offsets_advice(enum kafka_error code);
 
 #define RESET_OFFSETS_OPS                                                                          \
-    .data_size = sizeof(struct reset), .confirm_hint = "y: reset",                                 \
-    .failed = "Offset reset failed",                                                               \
-    .api = "OffsetCommit or, for a share group, AlterShareGroupOffsets",                           \
-    .state_label = "committed", .row = reset_offsets_format_row, .kafka_file = offsets_csv_write,  \
-    .advice = reset_offsets_advice, .verify = reset_offsets_verify, .checks_topic_ids = true
+    .data_size = sizeof(struct reset), .preview.confirm_hint = "y: reset",                         \
+    .outcome.failed = "Offset reset failed",                                                       \
+    .outcome.api = "OffsetCommit or, for a share group, AlterShareGroupOffsets",                   \
+    .outcome.state_label = "committed", .preview.row = reset_offsets_format_row,                   \
+    .preview.kafka_file = offsets_csv_write, .outcome.advice = reset_offsets_advice,               \
+    .verify = reset_offsets_verify, .replay.checks_topic_ids = true

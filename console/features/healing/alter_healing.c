@@ -3,6 +3,7 @@
 #include "console/core/engine/intent.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/brokers/evacuation.h"
+#include "console/features/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];
@@ -134,23 +135,21 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
                                    .data_size = sizeof(struct controller_plan),                    \
                                    .plan = plan_request,                                           \
                                    .verify = verify,                                               \
-                                   .state_label = "state",                                         \
-                                   .failed = "Request failed",                                     \
-                                   .api = "AlterSelfHealing"};                                     \
-    ACTION_REGISTER(ops)
+                                   .outcome.state_label = "state",                                 \
+                                   .outcome.api = "AlterSelfHealing"}
 
 KIND(action_healing_accept, .name = "healing-accept", .parse = parse_goal,
-     .query = controller_plan_query, .extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS,
-     .needs.parts = 1u << MODEL_LOG_DIRS, .row = rebalance_format_row,
-     .irreversible = "completed moves stay; `healing cancel` stops the others");
+     .reads.query = controller_plan_query, .reads.extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS,
+     .reads.needs.parts = 1u << MODEL_LOG_DIRS, .preview.row = rebalance_format_row,
+     .replay.irreversible = "completed moves stay; `healing cancel` stops the others");
 KIND(action_healing_cancel, .name = "healing-cancel", .parse = parse_goal,
-     .irreversible = "request or accept the work again instead");
-KIND(action_healing_pause, .name = "healing-pause", .undo = undo);
-KIND(action_healing_resume, .name = "healing-resume", .undo = undo);
+     .replay.irreversible = "request or accept the work again instead");
+KIND(action_healing_pause, .name = "healing-pause", .replay.undo = undo);
+KIND(action_healing_resume, .name = "healing-resume", .replay.undo = undo);
 KIND(action_begin_maintenance, .name = "begin-maintenance", .arguments = {action_spec_set_broker},
-     .undo = undo);
+     .replay.undo = undo);
 KIND(action_end_maintenance, .name = "end-maintenance", .arguments = {action_spec_set_broker},
-     .undo = undo);
+     .replay.undo = undo);
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT] = {
     &action_healing_accept, &action_healing_cancel,    &action_healing_pause,

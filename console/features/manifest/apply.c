@@ -329,24 +329,23 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return rest.already_applied;
 }
 
-ACTION_KIND(action_apply) = {
+const struct action_ops action_apply = {
     .name = "apply",
     .data_size = sizeof(struct apply_spec),
     .parse = parse,
-    .poll_scope = poll_scope,
-    .query = query,
-    .is_fresh = is_fresh,
+    .reads.poll_scope = poll_scope,
+    .reads.query = query,
+    .reads.is_fresh = is_fresh,
     .plan = apply_plan,
-    .row = format_row,
+    .preview.row = format_row,
     .send = apply_send,
     .can_validate = true,
     .advance = advance,
     .verify = verify,
-    .state_label = "now",
-    .failed = "Nothing was applied",
-    .api = "one of these changes",
-    .unknown = "Some changes may have been made. Run the command again to make the others.",
-    .lasting_effect = "the effects of the settings and ACLs while they applied",
-    .undo = undo,
-    .checks_topic_ids = true,
+    .outcome.failed = "Nothing was applied",
+    .outcome.api = "one of these changes",
+    .outcome.unknown = "Some changes may have been made. Run the command again to make the others.",
+    .replay.lasting_effect = "the effects of the settings and ACLs while they applied",
+    .replay.undo = undo,
+    .replay.checks_topic_ids = true,
 };

@@ -638,15 +638,21 @@ static const char *advise(enum kafka_error code)
 
 /* A query may wait for a leader or a coordinator that has just failed. */
 #define PROMOTION                                                                                  \
-    .data_size = sizeof(struct selection), .parse = parse, .query = query,                         \
-    .extra_timeout_ms = ADMIN_CLIENT_TIMEOUT_MS, .plan = plan_promotion, .row_json = encode_row,   \
-    .kafka_command = format_kafka_command, .send = send_request, .read_response = read_response,   \
-    .can_validate = true, .advance = await_leaders, .verify = verify, .state_label = "now",        \
-    .done = announce, .api = "IncrementalAlterConfigs", .advice = advise,                          \
-    .irreversible = "a promoted topic cannot become a mirror topic again"
+    .data_size = sizeof(struct selection), .parse = parse, .reads.query = query,                   \
+    .reads.extra_timeout_ms = ADMIN_CLIENT_TIMEOUT_MS, .plan = plan_promotion,                     \
+    .preview.row_json = encode_row, .preview.kafka_command = format_kafka_command,                 \
+    .send = send_request, .read_response = read_response, .can_validate = true,                    \
+    .advance = await_leaders, .verify = verify, .outcome.done = announce,                          \
+    .outcome.api = "IncrementalAlterConfigs", .outcome.advice = advise,                            \
+    .replay.irreversible = "a promoted topic cannot become a mirror topic again"
 
-ACTION_KIND(action_mirror_failover) = {PROMOTION, .name = "mirror-failover",
-                                       .row = format_failover_row, .rows_have_results = true,
-                                       .failed = "Failover failed"};
-ACTION_KIND(action_mirror_promote) = {PROMOTION, .name = "mirror-promote",
-                                      .row = format_promotion_row, .failed = "Promotion failed"};
+const struct action_ops action_mirror_failover = {
+    PROMOTION,
+    .name = "mirror-failover",
+    .preview.row = format_failover_row,
+    .preview.rows_have_results = true,
+    .outcome.failed = "Failover failed",
+};
+const struct action_ops action_mirror_promote = {PROMOTION, .name = "mirror-promote",
+                                                 .preview.row = format_promotion_row,
+                                                 .outcome.failed = "Promotion failed"};

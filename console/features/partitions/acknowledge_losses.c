@@ -143,16 +143,18 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
     return count == 0;
 }
 
-ACTION_KIND(action_acknowledge_losses) = {
+const struct action_ops action_acknowledge_losses = {
     .name = "acknowledge-losses",
-    .poll_scope = poll_history,
-    .query = query,
+    .reads.poll_scope = poll_history,
+    .reads.query = query,
     .plan = plan_acknowledgement,
-    .row = format_row,
-    .confirm_hint = "y: acknowledge",
+    .preview.row = format_row,
+    .preview.confirm_hint = "y: acknowledge",
     .send = send_requests,
     .verify = verify,
-    .state_label = "losses",
-    .failed = "Acknowledgement failed",
-    .api = "AcknowledgeLosses",
-    .irreversible = "a broker reports a loss only once; see `barnabas cluster describe --events`"};
+    .outcome.state_label = "losses",
+    .outcome.failed = "Acknowledgement failed",
+    .outcome.api = "AcknowledgeLosses",
+    .replay.irreversible =
+        "a broker reports a loss only once; see `barnabas cluster describe --events`",
+};

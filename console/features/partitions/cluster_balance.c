@@ -24,7 +24,7 @@ static enum err parse_measure(struct action_spec *spec, const char *word, struct
     return ERR_NONE;
 }
 
-ACTION_KIND(action_balance_leaders) = {
+const struct action_ops action_balance_leaders = {
     .name = "balance-leaders", .arguments = {parse_measure}, .plan = plan_leaders, REBALANCE_OPS};
 
 /* Returns true, and explains why in plan->notice, if a live broker has not reported its disk usage.
@@ -71,9 +71,9 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
     static const struct action_ops asking = {BALANCE_BYTES, CONTROLLER_PLAN_OPS,
-                                             .query = controller_plan_query};
+                                             .reads.query = controller_plan_query};
     controller_plan_resolve(spec, m, &asking, HEALING_REBALANCE);
     return ERR_NONE;
 }
 
-ACTION_KIND(action_balance_bytes) = {BALANCE_BYTES, .resolve = resolve};
+const struct action_ops action_balance_bytes = {BALANCE_BYTES, .resolve = resolve};

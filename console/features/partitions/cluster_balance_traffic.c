@@ -180,18 +180,18 @@ static void poll_statistics(UNUSED const struct action_spec *spec, struct poll_s
     scope->standard_apis = false;
 }
 
-ACTION_KIND(action_balance_traffic) = {
+const struct action_ops action_balance_traffic = {
     .name = "balance-leaders",
-    .needs.parts = 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
-    .needs.everything = true,
-    .extra_timeout_ms = 3 * MODEL_RATE_WINDOW_MS,
-    .poll_scope = poll_statistics,
+    .reads.needs.parts = 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
+    .reads.needs.everything = true,
+    .reads.extra_timeout_ms = 3 * MODEL_RATE_WINDOW_MS,
+    .reads.poll_scope = poll_statistics,
     .plan = plan_balance,
-    .row = format_row,
-    .confirm_hint = "y: balance",
+    .preview.row = format_row,
+    .preview.confirm_hint = "y: balance",
     .verify = rebalance_verify,
-    .state_label = "partitions",
-    .done = rebalance_done,
-    .failed = "Balancing failed",
+    .outcome.state_label = "partitions",
+    .outcome.done = rebalance_done,
+    .outcome.failed = "Balancing failed",
     PARTITION_REPLAY_OPS,
 };

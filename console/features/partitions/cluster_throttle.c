@@ -191,24 +191,25 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return applied && (rate_of(&a->spec) > 0 || topics == 0);
 }
 
-ACTION_KIND(action_throttle) = {
+const struct action_ops action_throttle = {
     .name = "throttle",
     .data_size = sizeof(int64_t),
     .parse = parse,
-    .needs = {.parts = 1u << MODEL_SETTINGS, .broker_settings = true},
-    .is_fresh = is_fresh,
+    .reads.needs = {.parts = 1u << MODEL_SETTINGS, .broker_settings = true},
+    .reads.is_fresh = is_fresh,
     .plan = plan_throttle,
     .amend = amend,
-    .row = format_row,
-    .kafka_command = kafka_command,
+    .preview.row = format_row,
+    .preview.kafka_command = kafka_command,
     .send = throttle_send,
     .verify = verify,
-    .state_label = "throttles",
-    .done = format_success,
-    .failed = "Throttle change failed",
-    .api = "IncrementalAlterConfigs",
-    .unknown =
+    .outcome.state_label = "throttles",
+    .outcome.done = format_success,
+    .outcome.failed = "Throttle change failed",
+    .outcome.api = "IncrementalAlterConfigs",
+    .outcome.unknown =
         "The request may have succeeded and will not be retried. Repeating the command is safe.",
-    .advice = error_advice,
-    .irreversible = "the old lists of throttled replicas are not kept; set the rate again instead",
+    .outcome.advice = error_advice,
+    .replay.irreversible =
+        "the old lists of throttled replicas are not kept; set the rate again instead",
 };

@@ -23,7 +23,8 @@ struct controller_plan {
 void controller_plan_query(struct action_query *q, const struct action_spec *spec,
                            const struct model *m);
 #define CONTROLLER_PLAN_OPS                                                                        \
-    .data_size = sizeof(struct controller_plan), .extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS
+    .data_size = sizeof(struct controller_plan),                                                   \
+    .reads.extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS
 /* Changes the kind to `asking`, which has that query, if the cluster may have self-healing. */
 void controller_plan_resolve(struct action_spec *spec, const struct model *m,
                              const struct action_ops *asking, enum healing_trigger trigger);

@@ -21,9 +21,11 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     return json_file_check(f, m, text) ? ERR_NONE : ERR_NOT_FOUND;
 }
 
-const struct action_ops action_elect_file = {.data_size = sizeof(struct json_file),
-                                             .parse = parse,
-                                             .resolve = resolve,
-                                             .needs.broken_links = true};
+const struct action_ops action_elect_file = {
+    .data_size = sizeof(struct json_file),
+    .parse = parse,
+    .resolve = resolve,
+    .reads.needs.broken_links = true,
+};
 const struct action_ops action_unclean_file = {
     .data_size = sizeof(struct json_file), .parse = parse, .resolve = resolve};

@@ -226,21 +226,21 @@ static void kafka_command(const struct action *a, struct bytes *out)
 }
 
 #define ELECTION_OPS                                                                               \
-    .confirm_hint = "y: elect", .failed = "Election failed", .api = "ElectLeaders",                \
-    .unknown =                                                                                     \
+    .preview.confirm_hint = "y: elect", .outcome.failed = "Election failed",                       \
+    .outcome.api = "ElectLeaders",                                                                 \
+    .outcome.unknown =                                                                             \
         "The election may have succeeded and will not be retried. Check the current leader.",      \
-    .needs.broken_links = true, .advice = action_elect_advice, .resume = partition_replay_begin,   \
-    .undo = partition_replay_begin
+    .reads.needs.broken_links = true, .outcome.advice = action_elect_advice,                       \
+    .replay.resume = partition_replay_begin, .replay.undo = partition_replay_begin
 
-static const struct action_ops elect_one = {
+const struct action_ops action_elect_one = {
     .name = "elect",
     .plan = plan_election,
     .verify = verify,
-    .state_label = "leader",
-    .done = format_success,
+    .outcome.state_label = "leader",
+    .outcome.done = format_success,
     ELECTION_OPS,
 };
-ACTION_REGISTER(elect_one);
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
@@ -252,7 +252,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
                      ? ERR_NONE
                      : action_spec_set_topic_or_partition(spec, spec->args[0], text);
     if (spec->partition >= 0) {
-        action_spec_set_kind(spec, &elect_one);
+        action_spec_set_kind(spec, &action_elect_one);
     }
     return e;
 }
@@ -261,20 +261,20 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
 {
     (void)text;
     if (action_spec_split_topic(spec, m)) {
-        action_spec_set_kind(spec, &elect_one);
+        action_spec_set_kind(spec, &action_elect_one);
     }
     return ERR_NONE;
 }
 
-ACTION_KIND(action_elect) = {
+const struct action_ops action_elect = {
     .name = "elect-many",
     .parse = parse,
     .resolve = resolve,
     .plan = plan_elections,
-    .row = action_format_leader_row,
-    .kafka_command = kafka_command,
+    .preview.row = action_format_leader_row,
+    .preview.kafka_command = kafka_command,
     .verify = verify_all,
-    .state_label = "leaders",
-    .done = format_count,
+    .outcome.state_label = "leaders",
+    .outcome.done = format_count,
     ELECTION_OPS,
 };

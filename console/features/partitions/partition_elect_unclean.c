@@ -414,7 +414,7 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
     plan->phases =
         1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS | 1u << ACTION_PHASE_ORDER;
     plan->unclean = plan->needs_verification = true;
-    plan->irreversible = spec->ops->irreversible;
+    plan->irreversible = spec->ops->replay.irreversible;
     plan->batch_rows = BATCH_ROWS;
     add_rows(plan, spec, m);
     plan->possible = plan->change_count > 0;
@@ -529,23 +529,24 @@ static const char *advise(enum kafka_error code)
                : action_elect_advice(code);
 }
 
-ACTION_KIND(action_unclean) = {
+const struct action_ops action_unclean = {
     .name = "unclean-elect",
     .arguments = {action_spec_set_topic_or_partition, action_spec_set_broker},
     .resolve = resolve,
-    .query = query,
+    .reads.query = query,
     ACTION_READS_REASSIGNMENTS,
-    .extra_timeout_ms = OPENING_WAIT_MS + STORE_READ_MS + ADMIN_CLIENT_TIMEOUT_MS,
+    .reads.extra_timeout_ms = OPENING_WAIT_MS + STORE_READ_MS + ADMIN_CLIENT_TIMEOUT_MS,
     .plan = plan_unclean,
-    .row = format_row,
-    .confirm_hint = "y: elect",
+    .preview.row = format_row,
+    .preview.confirm_hint = "y: elect",
     .advance = advance,
-    .failed = "Election failed",
-    .api = "ElectLeaders version 1",
-    .state_label = "partitions",
-    .done = format_success,
-    .unknown = "The election may have succeeded. Run the command again to see what is offline.",
-    .advice = advise,
+    .outcome.failed = "Election failed",
+    .outcome.api = "ElectLeaders version 1",
+    .outcome.state_label = "partitions",
+    .outcome.done = format_success,
+    .outcome.unknown =
+        "The election may have succeeded. Run the command again to see what is offline.",
+    .outcome.advice = advise,
     .verify = verify,
-    .irreversible = "the records that the new leader lacks are lost to consumers",
+    .replay.irreversible = "the records that the new leader lacks are lost to consumers",
 };

@@ -84,14 +84,13 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return p->leader == a->spec.broker;
 }
 
-ACTION_KIND(action_set_leader) = {
+const struct action_ops action_set_leader = {
     .name = "lead",
     .arguments = {action_spec_set_partition, action_spec_set_broker},
     .plan = plan_lead,
-    .confirm_hint = "y: change leader",
+    .preview.confirm_hint = "y: change leader",
     .verify = verify,
-    .state_label = "leader",
-    .done = format_success,
-    .failed = "Request failed",
+    .outcome.state_label = "leader",
+    .outcome.done = format_success,
     PARTITION_REPLAY_OPS,
 };

@@ -358,28 +358,29 @@ static int64_t copy_rate(const struct action_spec *spec, const struct model *m)
     return rate == INT64_MAX ? MODEL_NONE : rate > 0 ? rate : 1;
 }
 
-ACTION_KIND(action_move_dir) = {
+const struct action_ops action_move_dir = {
     .name = "move-dir",
     .parse = parse,
-    .poll_scope = poll_scope,
-    .is_fresh = dirs_fresh,
-    .awaited_node = "the broker",
+    .reads.poll_scope = poll_scope,
+    .reads.is_fresh = dirs_fresh,
+    .reads.awaited_node = "the broker",
     .plan = plan_moves,
-    .row = format_row,
-    .kafka_command = kafka_command,
+    .preview.row = format_row,
+    .preview.kafka_command = kafka_command,
     .send = send_request,
     .read_response = read_response,
     .advance = track_moves,
     .local_copy_rate = copy_rate,
     .verify = verify_moves,
-    .state_label = "replicas",
-    .failed = "Move failed",
-    .api = "AlterReplicaLogDirs",
-    .unknown = "The broker may still be moving the replicas. Continue the change to follow them.",
-    .advice = advice,
-    .undo = action_replan,
-    .resume = action_replan,
-    .checks_topic_ids = true,
+    .outcome.state_label = "replicas",
+    .outcome.failed = "Move failed",
+    .outcome.api = "AlterReplicaLogDirs",
+    .outcome.unknown =
+        "The broker may still be moving the replicas. Continue the change to follow them.",
+    .outcome.advice = advice,
+    .replay.undo = action_replan,
+    .replay.resume = action_replan,
+    .replay.checks_topic_ids = true,
 };
 
 const struct action_ops action_empty_dir = {.parse = parse};

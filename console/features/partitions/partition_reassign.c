@@ -234,16 +234,16 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     replica_loss_poll_topic(scope, spec->topic);
 }
 
-ACTION_KIND(action_reassign) = {
+const struct action_ops action_reassign = {
     .name = "move",
     .data_size = sizeof(struct action_brokers),
     .parse = parse,
-    .needs.parts = 1u << MODEL_LOG_DIRS,
-    .poll_scope = poll_scope,
+    .reads.needs.parts = 1u << MODEL_LOG_DIRS,
+    .reads.poll_scope = poll_scope,
     .plan = plan_reassignment,
     .verify = verify,
-    .state_label = "replicas",
-    .done = format_success,
-    .failed = "Reassignment failed",
+    .outcome.state_label = "replicas",
+    .outcome.done = format_success,
+    .outcome.failed = "Reassignment failed",
     PARTITION_REPLAY_OPS,
 };

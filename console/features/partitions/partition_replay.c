@@ -12,6 +12,7 @@
 #include "console/core/engine/replica_loss.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/healing.h"
+#include "console/features/kinds.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 
@@ -348,19 +349,17 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return matching == a->plan.change_count;
 }
 
-static const struct action_ops replay = {
+const struct action_ops action_partition_replay = {
     .name = "replay",
-    .poll_scope = poll_scope,
+    .reads.poll_scope = poll_scope,
     .plan = partition_replay_plan,
-    .row = action_format_leader_row,
+    .preview.row = action_format_leader_row,
     .verify = verify,
-    .state_label = "partitions",
-    .done = format_success,
-    .failed = "Request failed",
-    .checks_topic_ids = true,
+    .outcome.state_label = "partitions",
+    .outcome.done = format_success,
+    .replay.checks_topic_ids = true,
     PARTITION_REPLAY_OPS,
 };
-ACTION_REGISTER(replay);
 
 enum err partition_replay_begin(struct action_spec *spec, UNUSED struct err_text *text)
 {
@@ -370,6 +369,6 @@ enum err partition_replay_begin(struct action_spec *spec, UNUSED struct err_text
          */
         return ERR_NONE;
     }
-    action_spec_set_kind(spec, &replay);
+    action_spec_set_kind(spec, &action_partition_replay);
     return ERR_NONE;
 }

@@ -11,9 +11,12 @@ bool partition_replay_plan(struct action_plan *plan, const struct action_spec *s
 
 /* The operations of every kind that sends AlterPartitionReassignments. */
 #define PARTITION_REQUEST_OPS                                                                      \
-    .needs.broken_links = true, ACTION_READS_REASSIGNMENTS, .api = "AlterPartitionReassignments",  \
-    .unknown = "The last request may have succeeded and will not be retried. Resuming is safe: "   \
-               "completed partitions are skipped.",                                                \
-    .advice = action_reassign_advice
+    .reads.needs.broken_links = true, ACTION_READS_REASSIGNMENTS,                                  \
+    .outcome.api = "AlterPartitionReassignments",                                                  \
+    .outcome.unknown =                                                                             \
+        "The last request may have succeeded and will not be retried. Resuming is safe: "          \
+        "completed partitions are skipped.",                                                       \
+    .outcome.advice = action_reassign_advice
 #define PARTITION_REPLAY_OPS                                                                       \
-    PARTITION_REQUEST_OPS, .undo = partition_replay_begin, .resume = partition_replay_begin
+    PARTITION_REQUEST_OPS, .replay.undo = partition_replay_begin,                                  \
+                           .replay.resume = partition_replay_begin

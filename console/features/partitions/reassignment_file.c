@@ -372,51 +372,54 @@ static bool verify_throttle_removal(const struct action *a, const struct model *
     return removed;
 }
 
-static const struct action_ops execution = {
-    .name = "reassign-file", .poll_scope = poll_scope, .plan = plan_execution, REBALANCE_PLAN_OPS};
-ACTION_REGISTER(execution);
+const struct action_ops action_reassign_execute = {.name = "reassign-file",
+                                                   .reads.poll_scope = poll_scope,
+                                                   .plan = plan_execution,
+                                                   REBALANCE_PLAN_OPS};
 
-static const struct action_ops generation = {
+const struct action_ops action_reassign_generate = {
     .name = "move-topics", .plan = plan_generation, REBALANCE_OPS};
-ACTION_REGISTER(generation);
 
-static const struct action_ops cancellation = {.name = "cancel-file",
-                                               .poll_scope = poll_throttles,
-                                               .advance = advance_cancellation,
-                                               .plan = plan_cancellation,
-                                               REBALANCE_PLAN_OPS};
-ACTION_REGISTER(cancellation);
+const struct action_ops action_reassign_cancel = {
+    .name = "cancel-file",
+    .reads.poll_scope = poll_throttles,
+    .advance = advance_cancellation,
+    .plan = plan_cancellation,
+    REBALANCE_PLAN_OPS,
+};
 
-static const struct action_ops verification = {
+const struct action_ops action_reassign_verify = {
     .name = "verify-file",
-    .poll_scope = poll_throttles,
+    .reads.poll_scope = poll_throttles,
     ACTION_READS_REASSIGNMENTS,
     .plan = plan_verification,
-    .row = format_verified_row,
-    .kafka_command = format_verify_command,
+    .preview.row = format_verified_row,
+    .preview.kafka_command = format_verify_command,
     .send = throttle_send,
     .verify = verify_throttle_removal,
-    .state_label = "throttles",
-    .failed = "Throttle change failed",
-    .api = "IncrementalAlterConfigs",
-    .irreversible = "the old lists of throttled replicas are not kept; set the rate again instead",
+    .outcome.state_label = "throttles",
+    .outcome.failed = "Throttle change failed",
+    .outcome.api = "IncrementalAlterConfigs",
+    .replay.irreversible =
+        "the old lists of throttled replicas are not kept; set the rate again instead",
 };
-ACTION_REGISTER(verification);
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct request *request = spec->data;
-    spec->ops = spec->arg_count == 1                   ? &execution
-                : strcmp(spec->args[1], "cancel") == 0 ? &cancellation
-                : strcmp(spec->args[1], "verify") == 0 ? &verification
-                                                       : &generation;
-    if (spec->ops == &generation && !action_parse_brokers(spec, spec->args[1], &request->brokers)) {
+    spec->ops = spec->arg_count == 1                   ? &action_reassign_execute
+                : strcmp(spec->args[1], "cancel") == 0 ? &action_reassign_cancel
+                : strcmp(spec->args[1], "verify") == 0 ? &action_reassign_verify
+                                                       : &action_reassign_generate;
+    if (spec->ops == &action_reassign_generate &&
+        !action_parse_brokers(spec, spec->args[1], &request->brokers)) {
         err_set(text, "%.300s: expected verify, cancel, or distinct broker ids such as 4,5,6",
                 spec->args[1]);
         return ERR_INVALID;
     }
     return json_file_read(spec->args[0] + 1,
-                          spec->ops == &generation ? JSON_FILE_TOPICS : JSON_FILE_REASSIGNMENT,
+                          spec->ops == &action_reassign_generate ? JSON_FILE_TOPICS
+                                                                 : JSON_FILE_REASSIGNMENT,
                           &spec->arena, &request->file, text);
 }
 

@@ -416,7 +416,7 @@ const struct controller_plan *rebalance_delegated_plan(const struct action_spec 
 {
     static const struct controller_plan unasked;
     return !rebalance_is_delegated(spec, m) ? NULL
-           : spec->ops->query != NULL       ? spec->data
+           : spec->ops->reads.query != NULL ? spec->data
                                             : &unasked;
 }
 
@@ -519,7 +519,7 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
                  ? "Done: %d partition%s reassigned."
                  : "The cluster accepted the request for %d partition%s.",
              action_progress(a).done, text_plural(action_progress(a).done));
-    if (a->spec.ops->empties_broker && !held_topics_warn_stranded(&a->spec, headline)) {
+    if (a->spec.ops->replay.empties_broker && !held_topics_warn_stranded(&a->spec, headline)) {
         text_add(headline,
                  " The broker can be switched off. To remove it once it has stopped, run: barnabas "
                  "broker unregister %d --confirm %d",

@@ -47,7 +47,7 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX]);
 bool rebalance_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 
 #define REBALANCE_PLAN_OPS                                                                         \
-    .row = rebalance_format_row, .confirm_hint = "y: start", .verify = rebalance_verify,           \
-    .state_label = "partitions", .done = rebalance_done, .failed = "Reassignment failed",          \
-    PARTITION_REPLAY_OPS
-#define REBALANCE_OPS .needs.parts = 1u << MODEL_LOG_DIRS, REBALANCE_PLAN_OPS
+    .preview.row = rebalance_format_row, .preview.confirm_hint = "y: start",                       \
+    .verify = rebalance_verify, .outcome.state_label = "partitions",                               \
+    .outcome.done = rebalance_done, .outcome.failed = "Reassignment failed", PARTITION_REPLAY_OPS
+#define REBALANCE_OPS .reads.needs.parts = 1u << MODEL_LOG_DIRS, REBALANCE_PLAN_OPS

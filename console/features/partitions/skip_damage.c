@@ -325,23 +325,24 @@ static const char *advise(enum kafka_error code)
     }
 }
 
-ACTION_KIND(action_skip_damage) = {
+const struct action_ops action_skip_damage = {
     .name = "skip-damage",
     .data_size = sizeof(struct skip_args),
     .parse = parse,
-    .needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},
+    .reads.needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},
     .plan = plan_skip,
     .send = send_request,
-    .is_fresh = is_fresh,
-    .confirm_hint = "y: skip",
-    .failed = "Skip failed",
-    .api = "SkipDamage",
-    .state_label = "range",
-    .row = format_row,
-    .done = format_success,
-    .unknown = "The range may have been skipped. Check it with: barnabas partition list --damage",
-    .advice = advise,
+    .reads.is_fresh = is_fresh,
+    .preview.confirm_hint = "y: skip",
+    .outcome.failed = "Skip failed",
+    .outcome.api = "SkipDamage",
+    .outcome.state_label = "range",
+    .preview.row = format_row,
+    .outcome.done = format_success,
+    .outcome.unknown =
+        "The range may have been skipped. Check it with: barnabas partition list --damage",
+    .outcome.advice = advise,
     .verify = verify,
     .advance = await_replicas,
-    .irreversible = "skipped records cannot be restored",
+    .replay.irreversible = "skipped records cannot be restored",
 };

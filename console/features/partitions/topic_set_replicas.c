@@ -31,9 +31,11 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
     return true;
 }
 
-ACTION_KIND(action_topic_replicas) = {.name = "topic-replicas",
-                                      .data_size = sizeof(int32_t),
-                                      .arguments = {action_spec_set_topic, set_factor},
-                                      .poll_scope = poll_scope,
-                                      .plan = plan_replicas,
-                                      REBALANCE_OPS};
+const struct action_ops action_topic_replicas = {
+    .name = "topic-replicas",
+    .data_size = sizeof(int32_t),
+    .arguments = {action_spec_set_topic, set_factor},
+    .reads.poll_scope = poll_scope,
+    .plan = plan_replicas,
+    REBALANCE_OPS,
+};

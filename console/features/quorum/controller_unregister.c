@@ -58,18 +58,18 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return !is_voter;
 }
 
-ACTION_KIND(action_unregister_controller) = {
+const struct action_ops action_unregister_controller = {
     .name = "unregister-controller",
     .arguments = {parse_node},
-    .needs = {.parts = 1u << MODEL_QUORUM},
+    .reads.needs = {.parts = 1u << MODEL_QUORUM},
     ACTION_READS_QUORUM,
     .plan = plan_unregister,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: unregister",
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: unregister",
     .send = send_request,
     .verify = verify,
-    .state_label = "quorum",
-    .failed = "Unregistration failed",
-    .api = "UnregisterController",
-    .irreversible = "only the controller can register itself; start it again",
+    .outcome.state_label = "quorum",
+    .outcome.failed = "Unregistration failed",
+    .outcome.api = "UnregisterController",
+    .replay.irreversible = "only the controller can register itself; start it again",
 };

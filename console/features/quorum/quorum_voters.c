@@ -286,25 +286,26 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
 }
 
 /* The command that has listeners as its second argument adds a voter. */
-ACTION_KIND(action_quorum_voter) = {
+const struct action_ops action_quorum_voter = {
     .name = "quorum-voter",
     .data_size = sizeof(struct voter_change),
     .parse = parse,
     /* Even with --standard-apis, the marks of planned outages must be read where they are kept. */
-    .needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS | 1u << MODEL_HEALING,
-              .features = true},
+    .reads.needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS | 1u << MODEL_HEALING,
+                    .features = true},
     ACTION_READS_QUORUM,
     .plan = plan_change,
-    .row = format_row,
-    .kafka_command = kafka_command,
+    .preview.row = format_row,
+    .preview.kafka_command = kafka_command,
     .send = send_request,
     .verify = verify,
-    .state_label = "quorum",
-    .done = describe_success,
-    .failed = "The voter change failed",
-    .api = "AddRaftVoter and RemoveRaftVoter",
-    .unknown = "The change may still take effect. Check `barnabas quorum describe`, and that the "
-               "leader can "
-               "reach a new voter's listener.",
-    .undo = undo,
+    .outcome.state_label = "quorum",
+    .outcome.done = describe_success,
+    .outcome.failed = "The voter change failed",
+    .outcome.api = "AddRaftVoter and RemoveRaftVoter",
+    .outcome.unknown =
+        "The change may still take effect. Check `barnabas quorum describe`, and that the "
+        "leader can "
+        "reach a new voter's listener.",
+    .replay.undo = undo,
 };

@@ -250,18 +250,21 @@ static enum err undo_level(struct action_spec *spec, struct err_text *text)
     return parse_subject(spec, spec->entry->rows->topic, text);
 }
 
-#define REGISTRY_ACTION                                                                            \
-    .data_size = sizeof(struct schema_change), .rest_service = select_registry, .query = query,    \
-    .send = send_change, .advance = read_back, .verify = verify, .state_label = "now",             \
-    .failed = "Request failed", .arguments[0] = parse_subject
+static const struct action_service registry = {.select = select_registry};
 
-ACTION_KIND(action_schema_register) = {
+#define REGISTRY_ACTION                                                                            \
+    .data_size = sizeof(struct schema_change), .service = &registry, .reads.query = query,         \
+    .send = send_change, .advance = read_back, .verify = verify, .arguments[0] = parse_subject
+
+const struct action_ops action_schema_register = {
     REGISTRY_ACTION, .name = "schema-register", .parse = parse_schema, .plan = plan_register,
-    .irreversible = "records may already use the schema; the registry's own tools can delete it"};
-ACTION_KIND(action_schema_level) = {
+    .replay.irreversible =
+        "records may already use the schema; the registry's own tools can delete it"};
+const struct action_ops action_schema_level = {
     REGISTRY_ACTION,
     .name = "schema-set-compatibility",
     .arguments[1] = parse_level,
     .plan = plan_level,
-    .lasting_effect = "any registration of schemas under this level",
-    .undo = undo_level};
+    .replay.lasting_effect = "any registration of schemas under this level",
+    .replay.undo = undo_level,
+};

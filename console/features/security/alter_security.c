@@ -23,6 +23,7 @@
 #include "console/core/snapshot/fields.h"
 #include "console/core/text/acl_explanation.h"
 #include "console/core/text/security_syntax.h"
+#include "console/features/kinds.h"
 #include "console/features/security/policy_preview.h"
 
 struct security_spec {
@@ -31,7 +32,6 @@ struct security_spec {
 };
 
 /* The tables differ only in what a broker can validate and preview. */
-static const struct action_ops users_and_acls;
 static const struct action_ops quotas;
 static const struct action_ops policies;
 
@@ -40,7 +40,7 @@ static struct security_spec *set_kind(struct action_spec *spec, enum security_ki
     struct security_spec *s =
         action_spec_set_kind(spec, kind == SECURITY_QUOTA    ? &quotas
                                    : kind == SECURITY_POLICY ? &policies
-                                                             : &users_and_acls);
+                                                             : &action_security);
     s->kind = kind;
     return s;
 }
@@ -834,19 +834,21 @@ static const char *advice(enum kafka_error code)
 }
 
 #define SHARED_OPERATIONS                                                                          \
-    .name = "security", .data_size = sizeof(struct security_spec), .is_fresh = is_fresh,           \
-    .plan = plan_security, .row = alter_security_format_row, .kafka_command = kafka_command,       \
-    .send = send_changes, .verify = verify, .state_label = "now", .failed = "The change failed",   \
-    .api = "changing users, ACLs or quotas", .advice = advice,                                     \
-    .lasting_effect = "what clients were allowed or denied in the meantime", .undo = undo
+    .name = "security", .data_size = sizeof(struct security_spec), .reads.is_fresh = is_fresh,     \
+    .plan = plan_security, .preview.row = alter_security_format_row,                               \
+    .preview.kafka_command = kafka_command, .send = send_changes, .verify = verify,                \
+    .outcome.failed = "The change failed", .outcome.api = "changing users, ACLs or quotas",        \
+    .outcome.advice = advice,                                                                      \
+    .replay.lasting_effect = "what clients were allowed or denied in the meantime",                \
+    .replay.undo = undo
 
-static const struct action_ops users_and_acls = {SHARED_OPERATIONS,
-                                                 .needs.parts = SECURITY_ENTRY_PARTS};
-static const struct action_ops quotas = {SHARED_OPERATIONS, .needs.parts = SECURITY_ENTRY_PARTS,
-                                         .can_validate = true};
-static const struct action_ops policies = {SHARED_OPERATIONS, .needs.parts = 1u << MODEL_POLICIES,
-                                           .query = query_policies, .can_validate = true};
-ACTION_REGISTER(users_and_acls);
+const struct action_ops action_security = {SHARED_OPERATIONS,
+                                           .reads.needs.parts = SECURITY_ENTRY_PARTS};
+static const struct action_ops quotas = {
+    SHARED_OPERATIONS, .reads.needs.parts = SECURITY_ENTRY_PARTS, .can_validate = true};
+static const struct action_ops policies = {SHARED_OPERATIONS,
+                                           .reads.needs.parts = 1u << MODEL_POLICIES,
+                                           .reads.query = query_policies, .can_validate = true};
 
 #define COMMAND(symbol, kind, verb)                                                                \
     static enum err parse_##symbol(struct action_spec *spec, struct err_text *text)                \

@@ -138,22 +138,22 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
              TEXT_SAFE(id), ADVICE_NAME(id));
 }
 
-ACTION_KIND(action_token_create) = {
+const struct action_ops action_token_create = {
     .name = "token-create",
     .data_size = sizeof(struct creation),
     .parse = parse,
-    .query = query,
+    .reads.query = query,
     .plan = plan_creation,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: create",
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: create",
     .send = send_request,
     .read_response = read_response,
     .verify = verify,
-    .state_label = "token",
-    .done = describe_success,
-    .failed = "Creating the token failed",
-    .api = "CreateDelegationToken",
-    .unknown = "Look for the token with `barnabas token list` before you create another.",
-    .advice = token_lookup_advice,
-    .irreversible = "remove the token with `token delete`",
+    .outcome.state_label = "token",
+    .outcome.done = describe_success,
+    .outcome.failed = "Creating the token failed",
+    .outcome.api = "CreateDelegationToken",
+    .outcome.unknown = "Look for the token with `barnabas token list` before you create another.",
+    .outcome.advice = token_lookup_advice,
+    .replay.irreversible = "remove the token with `token delete`",
 };

@@ -29,19 +29,19 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
     return token_lookup_describe(a, now) == NULL;
 }
 
-ACTION_KIND(action_token_expire) = {
+const struct action_ops action_token_expire = {
     .name = "token-expire",
     .data_size = sizeof(struct token_target),
     .parse = token_lookup_parse,
-    .query = token_lookup_query,
+    .reads.query = token_lookup_query,
     .plan = plan_removal,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: expire",
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: expire",
     .send = send_request,
     .verify = verify,
-    .state_label = "token",
-    .failed = "Expiring the token failed",
-    .api = "ExpireDelegationToken",
-    .advice = token_lookup_advice,
-    .irreversible = "a removed token cannot be restored; create another",
+    .outcome.state_label = "token",
+    .outcome.failed = "Expiring the token failed",
+    .outcome.api = "ExpireDelegationToken",
+    .outcome.advice = token_lookup_advice,
+    .replay.irreversible = "a removed token cannot be restored; create another",
 };

@@ -82,21 +82,21 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
              time_format_local(((const struct renewal *)a->spec.data)->expires_ms, TEXT_BUFFER));
 }
 
-ACTION_KIND(action_token_renew) = {
+const struct action_ops action_token_renew = {
     .name = "token-renew",
     .data_size = sizeof(struct renewal),
     .parse = parse,
-    .query = query,
+    .reads.query = query,
     .plan = plan_renewal,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: renew",
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: renew",
     .send = send_request,
     .read_response = read_response,
     .verify = verify,
-    .state_label = "token",
-    .done = describe_success,
-    .failed = "Renewing the token failed",
-    .api = "RenewDelegationToken",
-    .advice = token_lookup_advice,
-    .irreversible = "renew the token again for the period that you want",
+    .outcome.state_label = "token",
+    .outcome.done = describe_success,
+    .outcome.failed = "Renewing the token failed",
+    .outcome.api = "RenewDelegationToken",
+    .outcome.advice = token_lookup_advice,
+    .replay.irreversible = "renew the token again for the period that you want",
 };

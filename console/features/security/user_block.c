@@ -127,13 +127,12 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
 }
 
 #define BLOCKING                                                                                   \
-    .data_size = sizeof(const char *), .parse = parse, .query = query, .plan = plan_block,         \
+    .data_size = sizeof(const char *), .parse = parse, .reads.query = query, .plan = plan_block,   \
     .send = send_request, .can_validate = true, .advance = await_nodes, .verify = verify,          \
-    .state_label = "now", .failed = "Request failed", .api = "BlockPrincipal",                     \
-    .advice = action_common_advice,                                                                \
-    .lasting_effect = "what the user was allowed or denied in the meantime", .undo = replan_block, \
-    .resume = replan_block
+    .outcome.api = "BlockPrincipal", .outcome.advice = action_common_advice,                       \
+    .replay.lasting_effect = "what the user was allowed or denied in the meantime",                \
+    .replay.undo = replan_block, .replay.resume = replan_block
 
-ACTION_KIND(action_user_block) = {BLOCKING, .name = "user-block",
-                                  .needs.parts = SECURITY_ENTRY_PARTS};
-ACTION_KIND(action_user_unblock) = {BLOCKING, .name = "user-unblock"};
+const struct action_ops action_user_block = {BLOCKING, .name = "user-block",
+                                             .reads.needs.parts = SECURITY_ENTRY_PARTS};
+const struct action_ops action_user_unblock = {BLOCKING, .name = "user-unblock"};

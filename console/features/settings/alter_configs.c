@@ -45,12 +45,10 @@ struct config_row {
     const char *inherited_after;
 };
 
-static const struct action_ops alter_configs;
-
 static enum err parse_changes(struct action_spec *spec, struct err_text *text)
 {
     struct config_spec *c =
-        spec->data != NULL ? spec->data : action_spec_set_kind(spec, &alter_configs);
+        spec->data != NULL ? spec->data : action_spec_set_kind(spec, &action_alter_configs);
     RETURN_IF_ERROR(
         config_list_parse(&c->changes, &spec->arena, spec->args, spec->arg_count, true, text));
     if (ARRAY_ANY(change, c->changes.items, c->changes.count,
@@ -87,7 +85,7 @@ static enum err parse_levels(struct action_spec *spec, struct err_text *text)
 static enum err parse_cordon(struct action_spec *spec, struct err_text *text)
 {
     bool cordons = spec->ops == &action_cordon;
-    struct config_spec *c = action_spec_set_kind(spec, &alter_configs);
+    struct config_spec *c = action_spec_set_kind(spec, &action_alter_configs);
     char *path = arena_strdup(&spec->arena, spec->args[1]);
     for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';) {
         path[--length] = '\0';
@@ -994,23 +992,23 @@ static void read_response(struct admin_request *r, const void *body)
 }
 
 #define SHARED_OPERATIONS                                                                          \
-    .data_size = sizeof(struct config_spec), .poll_scope = poll_scope, .is_fresh = config_fresh,   \
-    .plan = plan_config_or_cordon, .row = format_row, .kafka_command = kafka_command,              \
-    .send = send_request, .read_response = read_response, .can_validate = true,                    \
-    .verify = verify_config, .state_label = "settings", .failed = "Config change failed",          \
-    .api = "IncrementalAlterConfigs",                                                              \
-    .lasting_effect = "the effects of the settings while they applied", .undo = action_replan,     \
-    .checks_topic_ids = true
+    .data_size = sizeof(struct config_spec), .reads.poll_scope = poll_scope,                       \
+    .reads.is_fresh = config_fresh, .plan = plan_config_or_cordon, .preview.row = format_row,      \
+    .preview.kafka_command = kafka_command, .send = send_request, .read_response = read_response,  \
+    .can_validate = true, .verify = verify_config, .outcome.state_label = "settings",              \
+    .outcome.failed = "Config change failed", .outcome.api = "IncrementalAlterConfigs",            \
+    .replay.lasting_effect = "the effects of the settings while they applied",                     \
+    .replay.undo = action_replan, .replay.checks_topic_ids = true
 
-static const struct action_ops alter_configs = {
+const struct action_ops action_alter_configs = {
     .name = "config", .advance = await_confirmed_time, SHARED_OPERATIONS};
-ACTION_REGISTER(alter_configs);
-ACTION_KIND(action_log_levels) = {.name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
+const struct action_ops action_log_levels = {
+    .name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
 /* The subscription's name is in spec->group, which the change journal keeps. */
-ACTION_KIND(action_subscription_config) = {.name = "subscription-config",
-                                           .arguments = {action_spec_set_group},
-                                           .parse = parse_changes,
-                                           SHARED_OPERATIONS};
+const struct action_ops action_subscription_config = {.name = "subscription-config",
+                                                      .arguments = {action_spec_set_group},
+                                                      .parse = parse_changes,
+                                                      SHARED_OPERATIONS};
 
 const struct action_ops action_group_config = {.arguments = {action_spec_set_group},
                                                .parse = parse_changes};

@@ -22,12 +22,10 @@ struct feature_update {
     int count;
 };
 
-static const struct action_ops update_features;
-
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     bool upgrades = spec->ops == &action_upgrade_feature;
-    struct feature_update *u = action_spec_set_kind(spec, &update_features);
+    struct feature_update *u = action_spec_set_kind(spec, &action_update_features);
     *u = (struct feature_update){
         upgrades, arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *u->items),
         spec->arg_count};
@@ -214,24 +212,23 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return matching == a->plan.row_count;
 }
 
-static const struct action_ops update_features = {
+const struct action_ops action_update_features = {
     .name = "features",
     .data_size = sizeof(struct feature_update),
-    .needs = {.parts = 1u << MODEL_SETTINGS, .features = true},
-    .is_fresh = is_fresh,
+    .reads.needs = {.parts = 1u << MODEL_SETTINGS, .features = true},
+    .reads.is_fresh = is_fresh,
     .plan = plan_update,
-    .row = format_row,
-    .kafka_command = kafka_command,
+    .preview.row = format_row,
+    .preview.kafka_command = kafka_command,
     .send = send_request,
     .read_response = read_response,
     .can_validate = true,
     .verify = verify,
-    .state_label = "levels",
-    .failed = "The feature update failed",
-    .api = "UpdateFeatures",
-    .undo = undo,
+    .outcome.state_label = "levels",
+    .outcome.failed = "The feature update failed",
+    .outcome.api = "UpdateFeatures",
+    .replay.undo = undo,
 };
-ACTION_REGISTER(update_features);
 
 const struct action_ops action_upgrade_feature = {.parse = parse};
 const struct action_ops action_downgrade_feature = {.parse = parse};

@@ -337,28 +337,29 @@ static bool verify_groups(const struct action *a, const struct model *m, char no
 }
 
 #define DELETION                                                                                   \
-    .needs.parts = 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,                 \
-    .needs.everything = true, .row = format_row, .confirm_hint = "y: delete",                      \
-    .failed = "Deletion failed"
+    .reads.needs.parts = 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,           \
+    .reads.needs.everything = true, .preview.row = format_row,                                     \
+    .preview.confirm_hint = "y: delete", .outcome.failed = "Deletion failed"
 #define TOPIC_DELETION                                                                             \
-    DELETION, .name = "topics-delete", .poll_scope = poll_topics, .is_fresh = topics_are_fresh,    \
-              .plan = plan_topics, .send = send_topics, .read_response = read_topics,              \
-              .verify = verify_topics, .state_label = "topics", .api = "DeleteTopics",             \
-              .undo = undo_topics,                                                                 \
-              .lasting_effect = "the failure of any writes while the topics were deleted"
+    DELETION, .name = "topics-delete",                                                             \
+        .reads.poll_scope = poll_topics, .reads.is_fresh = topics_are_fresh, .plan = plan_topics,  \
+        .send = send_topics, .read_response = read_topics, .verify = verify_topics,                \
+        .outcome.state_label = "topics", .outcome.api = "DeleteTopics",                            \
+        .replay.undo = undo_topics,                                                                \
+        .replay.lasting_effect = "the failure of any writes while the topics were deleted"
 
-ACTION_KIND(bulk_delete_topics) = {TOPIC_DELETION};
-const struct action_ops bulk_delete_held_topics = {TOPIC_DELETION, .query = query_holds,
+const struct action_ops bulk_delete_topics = {TOPIC_DELETION};
+const struct action_ops bulk_delete_held_topics = {TOPIC_DELETION, .reads.query = query_holds,
                                                    .advance = check_final_uploads};
-ACTION_KIND(bulk_delete_groups) = {
+const struct action_ops bulk_delete_groups = {
     DELETION,
     .name = "groups-delete",
-    .is_fresh = groups_are_fresh,
+    .reads.is_fresh = groups_are_fresh,
     .plan = plan_groups,
     .send = send_groups,
     .read_response = read_groups,
     .verify = verify_groups,
-    .state_label = "groups",
-    .api = "DeleteGroups",
-    .irreversible = "the change journal does not keep the offsets",
+    .outcome.state_label = "groups",
+    .outcome.api = "DeleteGroups",
+    .replay.irreversible = "the change journal does not keep the offsets",
 };

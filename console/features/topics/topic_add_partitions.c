@@ -77,18 +77,18 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return action_verify_partition_count(m, a->spec.topic, *(const int32_t *)a->spec.data, now);
 }
 
-ACTION_KIND(action_topic_grow) = {
+const struct action_ops action_topic_grow = {
     .name = "topic-grow",
     .data_size = sizeof(int32_t),
     .arguments = {action_spec_set_topic, set_total},
     .plan = plan_partitions,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: add partitions",
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: add partitions",
     .send = send_request,
     .can_validate = true,
     .verify = verify,
-    .state_label = "topic",
-    .failed = "Adding partitions failed",
-    .api = "CreatePartitions",
-    .irreversible = "partitions cannot be removed",
+    .outcome.state_label = "topic",
+    .outcome.failed = "Adding partitions failed",
+    .outcome.api = "CreatePartitions",
+    .replay.irreversible = "partitions cannot be removed",
 };

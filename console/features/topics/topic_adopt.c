@@ -364,24 +364,24 @@ static void format_success(UNUSED const struct action *a, char headline[TEXT_MAX
                        "and run `barnabas cluster check`.");
 }
 
-ACTION_KIND(action_topic_adopt) = {
+const struct action_ops action_topic_adopt = {
     .name = "topic-adopt",
     .data_size = sizeof(struct stray_names),
     .parse = parse,
-    .query = stray_survey_query,
-    .reads_store = true,
+    .reads.query = stray_survey_query,
+    .reads.store = true,
     .plan = plan_adoption,
-    .row = format_row,
-    .confirm_hint = "y: adopt",
+    .preview.row = format_row,
+    .preview.confirm_hint = "y: adopt",
     .send = send_first,
     .read_response = send_next,
     .can_validate = true,
     .verify = verify,
-    .state_label = "topics",
-    .done = format_success,
-    .failed = "Adoption failed",
-    .api = "AdoptTopic",
-    .unknown = "Repeat the command, which adopts the topics that are left.",
-    .irreversible = "the strays become the topics' replicas",
-    .checks_topic_ids = true,
+    .outcome.state_label = "topics",
+    .outcome.done = format_success,
+    .outcome.failed = "Adoption failed",
+    .outcome.api = "AdoptTopic",
+    .outcome.unknown = "Repeat the command, which adopts the topics that are left.",
+    .replay.irreversible = "the strays become the topics' replicas",
+    .replay.checks_topic_ids = true,
 };

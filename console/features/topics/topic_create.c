@@ -147,11 +147,12 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 #define TOPIC_CREATE                                                                               \
     .name = "topic-create", .data_size = sizeof(struct resource_change), .parse = parse,           \
-    .poll_scope = poll_scope, .plan = plan_create, .kafka_command = kafka_command,                 \
-    .confirm_hint = "y: create", .send = send_request, .can_validate = true, .verify = verify,     \
-    .state_label = "topic", .failed = "Topic creation failed", .api = "CreateTopics",              \
-    .irreversible = "the topic may already hold records; remove it with `topic delete`"
+    .reads.poll_scope = poll_scope, .plan = plan_create, .preview.kafka_command = kafka_command,   \
+    .preview.confirm_hint = "y: create", .send = send_request, .can_validate = true,               \
+    .verify = verify, .outcome.state_label = "topic", .outcome.failed = "Topic creation failed",   \
+    .outcome.api = "CreateTopics",                                                                 \
+    .replay.irreversible = "the topic may already hold records; remove it with `topic delete`"
 
-ACTION_KIND(action_topic_create) = {TOPIC_CREATE};
+const struct action_ops action_topic_create = {TOPIC_CREATE};
 /* A command that omits a count first asks the controller for it. */
-static const struct action_ops create_with_defaults = {TOPIC_CREATE, .query = query_defaults};
+static const struct action_ops create_with_defaults = {TOPIC_CREATE, .reads.query = query_defaults};

@@ -142,12 +142,14 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
 }
 
 #define DELETION                                                                                   \
-    .name = "topic-delete", .plan = plan_deletion, .kafka_command = kafka_command,                 \
-    .confirm_hint = "y: delete", .send = send_request, .verify = verify, .state_label = "topic",   \
-    .failed = "Deletion failed", .api = "DeleteTopics",                                            \
-    .lasting_effect = "the failure of any writes while the topic was deleted", .undo = undo
+    .name = "topic-delete", .plan = plan_deletion, .preview.kafka_command = kafka_command,         \
+    .preview.confirm_hint = "y: delete", .send = send_request, .verify = verify,                   \
+    .outcome.state_label = "topic", .outcome.failed = "Deletion failed",                           \
+    .outcome.api = "DeleteTopics",                                                                 \
+    .replay.lasting_effect = "the failure of any writes while the topic was deleted",              \
+    .replay.undo = undo
 
-ACTION_KIND(action_topic_delete) = {DELETION, .arguments = {action_spec_set_topic},
-                                    .resolve = resolve_deletion};
-const struct action_ops action_topic_hold = {DELETION, .query = query,
+const struct action_ops action_topic_delete = {DELETION, .arguments = {action_spec_set_topic},
+                                               .resolve = resolve_deletion};
+const struct action_ops action_topic_hold = {DELETION, .reads.query = query,
                                              .advance = check_final_upload};

@@ -73,7 +73,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     text_add(plan->title, "Purge deleted topic %s", TEXT_SAFE(spec->topic));
     text_format(plan->confirm_name, "%s", spec->topic);
     plan->possible = plan->needs_verification = true;
-    plan->irreversible = spec->ops->irreversible; /* A purge is repeated, and not resumed. */
+    plan->irreversible = spec->ops->replay.irreversible; /* A purge is repeated, and not resumed. */
     if (plan->previewed != NULL && plan->previewed->possible && repeat_preview(plan, spec)) {
         return true;
     }
@@ -175,18 +175,19 @@ static enum batch_step await_brokers(struct action *a, const struct model *m, ch
     return BATCH_STEP_STOP;
 }
 
-ACTION_KIND(action_topic_purge) = {.name = "topic-purge",
-                                   .arguments = {action_spec_set_topic},
-                                   .query = held_topics_query,
-                                   .plan = plan_purge,
-                                   .row = held_topics_format_row,
-                                   .send = send_request,
-                                   .read_response = held_topics_send_next,
-                                   .can_validate = true,
-                                   .advance = await_brokers,
-                                   .verify = verify,
-                                   .state_label = "topic",
-                                   .failed = "Request failed",
-                                   .api = "AlterDeletedTopic",
-                                   .checks_topic_ids = true,
-                                   .irreversible = "erased records cannot be restored"};
+const struct action_ops action_topic_purge = {
+    .name = "topic-purge",
+    .arguments = {action_spec_set_topic},
+    .reads.query = held_topics_query,
+    .plan = plan_purge,
+    .preview.row = held_topics_format_row,
+    .send = send_request,
+    .read_response = held_topics_send_next,
+    .can_validate = true,
+    .advance = await_brokers,
+    .verify = verify,
+    .outcome.state_label = "topic",
+    .outcome.api = "AlterDeletedTopic",
+    .replay.checks_topic_ids = true,
+    .replay.irreversible = "erased records cannot be restored",
+};

@@ -321,25 +321,26 @@ static const char *advise(enum kafka_error code)
     }
 }
 
-ACTION_KIND(action_topic_truncate) = {
+const struct action_ops action_topic_truncate = {
     .name = "topic-truncate",
     .data_size = sizeof(struct truncation),
     .parse = parse,
     .resolve = resolve,
-    .poll_scope = poll_scope,
+    .reads.poll_scope = poll_scope,
     .plan = plan_truncation,
-    .row = format_row,
-    .kafka_command = kafka_command,
-    .kafka_file = kafka_file,
-    .confirm_hint = "y: delete",
+    .preview.row = format_row,
+    .preview.kafka_command = kafka_command,
+    .preview.kafka_file = kafka_file,
+    .preview.confirm_hint = "y: delete",
     .send = send_requests,
     .read_response = read_response,
     .verify = verify,
-    .state_label = "log",
-    .failed = "Truncation failed",
-    .api = "DeleteRecords",
-    .unknown = "The leaders may have deleted the records, and may be waiting for a follower. "
-               "Repeating the command with the same offset or time is safe.",
-    .advice = advise,
-    .irreversible = "deleted records cannot be restored",
+    .outcome.state_label = "log",
+    .outcome.failed = "Truncation failed",
+    .outcome.api = "DeleteRecords",
+    .outcome.unknown =
+        "The leaders may have deleted the records, and may be waiting for a follower. "
+        "Repeating the command with the same offset or time is safe.",
+    .outcome.advice = advise,
+    .replay.irreversible = "deleted records cannot be restored",
 };

@@ -233,21 +233,20 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return online == total;
 }
 
-ACTION_KIND(action_topic_undelete) = {
+const struct action_ops action_topic_undelete = {
     .name = "topic-undelete",
     .data_size = sizeof(struct selection),
     .parse = parse,
-    .needs.parts = 1u << MODEL_ACLS,
-    .query = held_topics_query,
+    .reads.needs.parts = 1u << MODEL_ACLS,
+    .reads.query = held_topics_query,
     .plan = plan_undelete,
-    .row = held_topics_format_row,
+    .preview.row = held_topics_format_row,
     .send = send_undeletes,
     .read_response = held_topics_send_next,
     .can_validate = true,
     .verify = verify,
-    .state_label = "topic",
-    .failed = "Request failed",
-    .api = "AlterDeletedTopic",
-    .irreversible = "use `topic delete` instead",
-    .checks_topic_ids = true,
+    .outcome.state_label = "topic",
+    .outcome.api = "AlterDeletedTopic",
+    .replay.irreversible = "use `topic delete` instead",
+    .replay.checks_topic_ids = true,
 };

@@ -313,23 +313,24 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
            (t->status == TRANSACTION_OWNED && a->result == ACTION_DONE);
 }
 
-ACTION_KIND(action_abort_transaction) = {
+const struct action_ops action_abort_transaction = {
     .name = "abort-transaction",
-    .extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
+    .reads.extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
     .parse = parse,
-    .needs = {.parts = 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM, .everything = true},
+    .reads.needs = {.parts = 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM, .everything = true},
     .plan = plan_abort,
-    .kafka_command = kafka_command,
+    .preview.kafka_command = kafka_command,
     .send = send_steps,
-    .is_fresh = is_fresh,
-    .confirm_hint = "y: abort",
-    .failed = "Abort failed",
-    .api = "InitProducerId and WriteTxnMarkers version 1",
-    .state_label = "status",
-    .row = format_row,
-    .done = format_success,
-    .unknown = "The abort may still take effect. Check the transaction before you try again.",
-    .advice = advise,
+    .reads.is_fresh = is_fresh,
+    .preview.confirm_hint = "y: abort",
+    .outcome.failed = "Abort failed",
+    .outcome.api = "InitProducerId and WriteTxnMarkers version 1",
+    .outcome.state_label = "status",
+    .preview.row = format_row,
+    .outcome.done = format_success,
+    .outcome.unknown =
+        "The abort may still take effect. Check the transaction before you try again.",
+    .outcome.advice = advise,
     .verify = verify,
-    .irreversible = "an aborted transaction cannot be committed",
+    .replay.irreversible = "an aborted transaction cannot be committed",
 };

@@ -72,13 +72,13 @@ static bool verify_level(const struct action *a, const struct model *m, char now
 }
 
 static const struct action_ops level = {.name = "level",
-                                        .query = query_level,
+                                        .reads.query = query_level,
                                         .plan = plan_level,
                                         .send = send_to_two_brokers,
                                         .read_response = read_row,
                                         .verify = verify_level,
-                                        .failed = "Failed",
-                                        .irreversible = "this is a test"};
+                                        .outcome.failed = "Failed",
+                                        .replay.irreversible = "this is a test"};
 
 static void open_spec(struct action_spec spec)
 {

@@ -108,7 +108,7 @@ static void preview(const struct action_ops *ops, int broker, struct action_copy
     action_free(&action);
     poll_after(0);
     assert_int_equal(action_open(&action, model, "", &spec, &why), ERR_NONE);
-    if (action.spec.ops->query != NULL) { /* This result never becomes stale. */
+    if (action.spec.ops->reads.query != NULL) { /* This result never becomes stale. */
         action.query = MEM_NEW(struct action_query, .started_ms = INT64_MAX);
         action.spec.queried = &held;
         poll_after(0);
@@ -227,7 +227,7 @@ static void test_drain_names_stranded_topics(void **state UNUSED)
     preview(&action_drain, 1, (struct action_copy_options){0});
     assert_non_null(strstr(action.plan.notice, "1 held topic cannot be fully undeleted: single."));
     char *headline = TEXT_BUFFER;
-    action_drain.done(&action, headline);
+    action_drain.outcome.done(&action, headline);
     assert_true(strstr(headline, "single") != NULL && strstr(headline, "switched off") == NULL);
     topics[0].stranded_partition_count = -1; /* The response does not count them. */
     preview(&action_drain, 1, (struct action_copy_options){0});

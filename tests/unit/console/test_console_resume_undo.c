@@ -376,7 +376,7 @@ static void test_a_partly_failed_deletion_records_its_failed_rows(UNUSED void **
     static struct action_ops ops;
     ops = bulk_delete_topics;
     ops.plan = plan_backed_up_topics;
-    ops.is_fresh = NULL;
+    ops.reads.is_fresh = NULL;
     bulk_confirm(&cluster, &action, &(struct action_spec){.ops = &ops, .broker = MODEL_NO_BROKER});
     assert_int_equal(change_journal_write_request(journal, &action, &why), ERR_NONE);
     action_sent(&action);

@@ -366,8 +366,8 @@ static json_t *changes_of(const struct action *a)
         change_file_set(o, "topic", json_text_encode(plan->rows[i].topic));
         change_file_set(o, "partition", json_integer(plan->rows[i].partition));
         change_file_set_group_and_dirs(o, &plan->rows[i]);
-        if (a->spec.ops->row_json != NULL) {
-            json_object_update_new(o, a->spec.ops->row_json(&plan->rows[i]));
+        if (a->spec.ops->preview.row_json != NULL) {
+            json_object_update_new(o, a->spec.ops->preview.row_json(&plan->rows[i]));
         } else if (action_copies_locally(a)) {
             change_file_set(o, "before", json_text_encode(plan->rows[i].from_text));
             change_file_set(o, "after", json_text_encode(plan->rows[i].to_text));
