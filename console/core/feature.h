@@ -2,11 +2,13 @@
  * core reaches features only through these tables. console/features/list.c lists them. */
 #pragma once
 
+struct feature_grammar;
 struct action_ops;
 
 /* Each member but the name may be NULL. The header that defines a member's type describes it. */
 struct feature {
     const char *name; /* The name of its folder. */
+    const struct feature_grammar *grammar; /* text/command.h */
     /* The kinds of action that the change journal names, followed by NULL. */
     const struct action_ops *const *actions;
 };

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 
 import pytest
 
+from tests.console.command_rows import command_rows
 from tests.support.programs import CONSOLE_DRIVER, ROOT
 
-COMMAND_TABLE = (ROOT / 'console/core/app/command_table.c').read_text()
-NOUNS = frozenset(re.findall(r'\{"([a-z-]+)", "', re.search(r'nouns\[\] = (.*?)\};', COMMAND_TABLE, re.DOTALL)[1]))
+NOUNS = frozenset(re.findall(r'\{"([a-z-]+)", "', command_rows('nouns')))
 C_TOKEN = re.compile(
     r"""/\*.*?\*/ | //[^\n]* | '(?:\\.|[^'\\])*'  # Comments and characters may contain quotes.
     | ((?: "(?:\\.|[^"\\\n])*" (?:\s|\\\n)* (?:[A-Z][A-Za-z0-9_]*\s*(?="))* )+)  # Literals, with macros between them.

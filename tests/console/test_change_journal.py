@@ -5,8 +5,8 @@ import re
 import pytest
 
 from tests.console.records_fixture import RecordsTest
+from tests.console.command_rows import command_rows
 from tests.support.cluster import Cluster, read, wait_for
-from tests.support.programs import ROOT
 
 pytestmark = pytest.mark.needs('kcat')
 
@@ -26,7 +26,7 @@ READS = r'(\S+ (list|describe|check|export|consume|tail|what-if|bundle)( --\S+)?
 
 
 def test_every_command_is_known_to_read_or_to_write():
-    rows = re.findall(r'\{"([a-z -]+)",((?:(?!\{").)*)', (ROOT / 'console/core/app/command_table.c').read_text(), re.DOTALL)
+    rows = re.findall(r'\{"([a-z -]+)",((?:(?!\{").)*)', command_rows(), re.DOTALL)
     assert set(WRITES) | OTHERS == {name for name, row in rows if not name.endswith(' --off') and '.run =' in row and '.action =' not in row and
                                     ('COMMAND_WRITES' in row or not re.fullmatch(READS, name))}
 

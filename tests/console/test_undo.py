@@ -16,6 +16,7 @@ from typing import Callable
 import pytest
 
 from tests.support import resources
+from tests.console.command_rows import command_rows
 from tests.support.cluster import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, Cluster, free_ports, wait_for
 from tests.support.programs import BARNABAS, ROOT
 from tests.support.software import KAFKA, THIS_BUILD
@@ -355,7 +356,7 @@ def command_line(name, row):
 
 class Table(unittest.TestCase):
     def test_every_action_has_a_row(self):
-        source = (ROOT / 'console/core/app/command_table.c').read_text()
+        source = command_rows()
         actions = re.findall(r'\{"([a-z -]+)",(?:(?!\{").)*?\.action = ', source, re.DOTALL)
         self.assertEqual(len(actions), source.count('.action = '))
         self.assertEqual(sorted(name for name in actions if not name.endswith(' --off')), sorted(ACTIONS))  # Those have a verb too.

@@ -1,749 +1,103 @@
 #include "console/core/app/command_table.h"
 
 #include "console/core/app/commands.h"
-#include "console/core/app/output/print_view_once.h"
-#include "console/core/ui/commands.h"
-#include "console/features/backups/backup_list.h"
-#include "console/features/kinds.h"
-#include "console/features/manifest/apply.h"
-#include "console/features/schemas/registry_session.h"
+#include "console/core/feature.h"
 
-#define GOAL_SYNOPSIS   "rebuild|drain|fill|rack|disk|grow|rebalance [BROKER]"
-#define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."
-#define SAVE_OPTIONS    "save-plan save-rollback"
-#define MOVE_OPTIONS    SAVE_OPTIONS " throttle"
-#define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
-#define DISPLAY_OPTIONS "interval theme no-mouse"
-#define PROTO_OPTIONS   "proto-file proto-path key-message value-message"
+enum { MAX_ROWS = 400 };
 
-const struct command command_table_default = {
-    "", "", "open the interactive console", .opens_console = true,
-    .options = DISPLAY_OPTIONS " from redact " PROTO_OPTIONS};
-
-static const struct command_noun nouns[] = {
-    {"cluster", "health and balance"},
-    {"topic", "topics and their records"},
-    {"group", "lag and offsets"},
-    {"broker", "maintenance and disks"},
-    {"partition", "leaders and replicas"},
-    {"client", "traffic and failures"},
-    {"change", "undo or continue changes"},
-    {"user", "credentials"},
-    {"acl", "access rights"},
-    {"quota", "limits for clients"},
-    {"schema", "the schema registry"},
-    {"connector", "Kafka Connect"},
-    {"transaction", "open and hanging ones"},
-    {"backup", "restoring topics"},
-    {"mirror", "copies of other clusters"},
-    {"healing", "automatic replica moves"},
-    {"quorum", "the controllers"},
-    {"policy", "rules for topics"},
-    {"token", "delegation tokens"},
-    {"set-aside", "deleted and stray data"},
-    {"subscription", "clients' own metrics"},
-    {.name = NULL},
+/* The rows of one type from all features, in the order of their positions. */
+struct sorted_rows {
+    struct sorted_row {
+        const void *row;
+        int position;
+    } items[MAX_ROWS];
+    int count;
 };
 
-/* Help lists the commands in this order, so the most used come first. */
-static const struct command commands[] = {
-    {"cluster check", "",
-     "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
-     .run = health_check_run, .prepare = health_check_prepare_cluster, .is_check = true,
-     .options = "wait applications", .example = "--wait --timeout 5m",
-     .common = "print the cluster's health, and the causes of its problems"},
-    {"cluster check --migration", "",
-     "list what prevents moving an Apache Kafka cluster to barnabasd; exits with 0 (ready), 1 "
-     "(warnings), 2 (blockers) or 3 (something is unchecked)",
-     .run = migration_check_run, .is_check = true},
-    {"cluster describe", "", "show the cluster's health and totals", .view = &view_overview},
-    {"cluster describe --leaders", "",
-     "show each leader's traffic, and the lag of each of its followers", .view = &view_leaders,
-     .options = "filter"},
-    {"cluster describe --events", "", "list what the nodes have recorded, grouped into incidents",
-     .view = &view_events, .prompt = prompt_options_events,
-     .options = "filter from to broker topic group user", .example = "--from 12h"},
-    {"cluster describe --config", "", "compare the settings of all brokers", .view = &view_configs},
-    {"cluster describe --links", "",
-     "show which nodes can connect to each other, and why others cannot", .view = &view_links,
-     .options = "filter"},
-    {"cluster describe --certificates", "",
-     "list the brokers' TLS certificates and when they expire", .view = &view_expiry,
-     .section = &section_certificates, .options = "filter"},
-    {"cluster describe --features", "", "list the feature levels, such as metadata.version",
-     .view = &view_configs, .section = &section_features, .options = "filter"},
-    {"cluster describe --id", "", "print only the cluster's id",
-     .run = metadata_listings_cluster_id},
-    {"cluster balance-leaders", "[count|traffic]", "even out partition leaders across brokers",
-     .action = &action_balance_leaders, .prepare = options_merge_measure,
-     .options = SAVE_OPTIONS " by", .example = "--by traffic --dry-run"},
-    {"cluster rebalance", "", "move replicas to even out disk usage across brokers",
-     .action = &action_balance_bytes, .options = MOVE_OPTIONS " no-wait", .example = "--dry-run"},
-    {"cluster throttle", "RATE|off",
-     "limit replication to RATE per second, such as 20MB; off removes all throttles",
-     .action = &action_throttle, .example = "20MB"},
-    {"cluster alter", "KEY[=VALUE]...",
-     "change the default settings of all brokers; KEY without a value removes the override",
-     .action = &action_cluster_config, .confirm = "cluster when reducing retention",
-     .example = "min.insync.replicas=2"},
-    {"cluster alter --upgrade-feature", "FEATURE=LEVEL...",
-     "raise feature levels, once all nodes support them", .action = &action_upgrade_feature,
-     .confirm = "cluster for metadata.version and kraft.version",
-     .example = "group.version=1 --dry-run"},
-    {"cluster alter --downgrade-feature", "FEATURE=LEVEL...",
-     "lower feature levels; level 0 disables a feature", .action = &action_downgrade_feature,
-     .confirm = "cluster", .example = "group.version=0 --confirm cluster"},
-    {"cluster restart", "",
-     "restart the nodes one at a time, each when it is safe, with its leaders moved away and back",
-     .run = cluster_restart_run, .prepare = cluster_restart_prepare, .access = COMMAND_WRITES,
-     .options = "rack broker " RESTART_OPTIONS,
-     .example = "--exec 'ssh {host} sudo systemctl restart barnabasd'"},
-    {"cluster continue-restart", "NODE",
-     "continue a rolling restart whose console has died, from the node that it has left marked",
-     .run = cluster_restart_continue, .prepare = cluster_restart_prepare_takeover,
-     .access = COMMAND_WRITES, .options = RESTART_OPTIONS,
-     .example = "2 --exec './restart-node {host}'"},
-    {"cluster end-outage", "NODE",
-     "end a restart or a retirement whose console has died: remove the node's mark, and return its "
-     "leaders. With --exec, start the node first if it is down",
-     .run = cluster_restart_end_outage, .prepare = cluster_restart_prepare_takeover,
-     .access = COMMAND_WRITES, .options = "exec node-timeout dry-run confirm", .example = "2"},
-    {"cluster what-if", "",
-     "show what the failure of a rack or of some nodes would affect, and the moves that would "
-     "prevent it; exits with 0 (nothing), 2 (something) or 3 (unknown)",
-     .run = what_if_run, .prompt = prompt_options_what_if, .prompt_view = &view_what_if,
-     .prepare = what_if_prepare, .is_check = true, .options = "rack broker commands",
-     .example = "--rack eu-west-1a"},
-    {"cluster export", "",
-     "print the topics, their settings, ACLs, quotas and policies as YAML; exits with 3 if "
-     "something "
-     "could not be read",
-     .run = cluster_export_run, .options = "prefix only", .example = "--prefix shop."},
-    {"cluster apply", "FILE",
-     "make the cluster match a file in the format of cluster export; --dry-run exits with 0 (no "
-     "difference) or 4 (drift)",
-     .action = &action_apply, .prepare = options_merge_prune, .options = "prune prefix throttle",
-     .confirm = "cluster for destructive changes", .example = "topics.yaml --dry-run"},
-    {"cluster list", "", "list the clusters in console.ini with their health",
-     .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},
-    {"cluster init", "[HOST]...",
-     "write the settings, certificates and passwords of a secure cluster, for `barnabasd setup` on "
-     "each host; repeat it to add or replace a host, or to renew or rotate credentials",
-     .run = cluster_init_run, .prepare = cluster_init_prepare, .access = COMMAND_STANDALONE,
-     .options = "out racks data-dirs controllers port certificates renew replace-host remove-host "
-                "rotate recover promote external backup kubernetes name config exec node-timeout "
-                "confirm",
-     .example = "host1 host2 host3 --out prod"},
-    {"cluster acknowledge-losses", "",
-     "stop reporting the lost records and unclean elections so far",
-     .action = &action_acknowledge_losses, .example = "--dry-run"},
-    {"cluster replay", "FILE|last", "open the console on recorded cluster state",
-     .opens_console = true, .prepare = options_take_replay_argument, .access = COMMAND_LOCAL,
-     .options = DISPLAY_OPTIONS, .example = "last"},
-    {"cluster bundle", "FILE",
-     "write settings, metrics, events and listings to a tar archive for a bug report; exits with 3 "
-     "if parts are missing",
-     .run = cluster_bundle_run, .example = "bundle.tar.gz"},
+static void insert_row(struct sorted_rows *rows, const void *row, int position)
+{
+    ASSERT(rows->count < MAX_ROWS);
+    int at = rows->count++;
+    for (; at > 0 && rows->items[at - 1].position > position; at--) {
+        rows->items[at] = rows->items[at - 1];
+    }
+    rows->items[at] = (struct sorted_row){row, position};
+}
 
-    {"topic list", "[PATTERN]", "list the topics", .view = &view_topics,
-     .common = "list the topics"},
-    {"topic list --deleted", "", "list the deleted topics that are held, backed up or being purged",
-     .run = backup_list_deleted_topics, .options = "filter", .formats = "csv"},
-    {"topic list --names", "", "print only the names, which takes a single request",
-     .run = metadata_listings_topic_names, .options = "filter", .formats = "csv"},
-    {"topic describe", "TOPIC", "show a topic's partitions and replicas", .view = &view_partitions,
-     .prepare = print_view_prepare_details, .options = "filter", .example = "orders"},
-    {"topic describe --flow", "TOPIC",
-     "show who writes and reads a topic, and how far behind the readers are",
-     .view = &view_partition, .example = "orders"},
-    {"topic describe --config", "TOPIC", "show a topic's settings", .view = &view_configs,
-     .example = "orders"},
-    {"topic describe --schema", "TOPIC[-PARTITION] [OFFSET]",
-     "show the schemas of a record's key and value; by default, of the newest record",
-     .run = topic_schema_run, .options = PROTO_OPTIONS, .example = "orders-0 1042"},
-    {"topic consume", "TOPIC[-PARTITION]...",
-     "print or search the records of topics, or of a pattern such as 'orders.*'; exits with 1 if "
-     "part of the range was not read",
-     .run = topic_consume_run, .prompt = prompt_options_consume,
-     .options = "from to partition key value header text jq columns follow limit committed "
-                "uncommitted idle-timeout as-group confirm auto-create key-separator "
-                "no-decode " PROTO_OPTIONS,
-     .formats = "csv raw", .example = "orders --from 2h --key 1042",
-     .common = "print, follow or search records"},
-    {"topic produce", "TOPIC[-PARTITION] [VALUE]...",
-     "produce one record per argument, or else per line of standard input",
-     .run = topic_produce_run, .prompt = record_commands_produce, .access = COMMAND_WRITES,
-     .options = "partition key value header key-separator tombstone input-format keep-partitions "
-                "partitioner new-timestamps dry-run confirm key-schema value-schema "
-                "allow-expiry auto-create no-validate " PROTO_OPTIONS,
-     .example = "orders --key 1042 paid"},
-    {"topic create", "NAME [PARTITIONS [REPLICAS]] [KEY=VALUE]...",
-     "create a topic; omitted values are the cluster's defaults", .action = &action_topic_create,
-     .prepare = options_merge_new_topic, .options = "partitions replication-factor config",
-     .example = "orders 6 3 retention.ms=7d"},
-    {"topic alter", "TOPIC KEY[=VALUE]...",
-     "change a topic's retention or other settings; KEY without a value removes the override. "
-     "TOPIC may be a quoted pattern such as 'orders.*'",
-     .action = &action_topic_config, .options = "filter",
-     .confirm = "TOPIC when reducing retention",
-     .example = "orders retention.ms=14d segment.bytes=256MiB"},
-    {"topic alter --partitions", "TOPIC TOTAL", "increase a topic's partition count to TOTAL",
-     .action = &action_topic_grow, .confirm = "TOPIC",
-     .example = "orders --partitions 12 --confirm orders", .option_has_value = true},
-    {"topic alter --replication-factor", "TOPIC COUNT", "change a topic's replication factor",
-     .action = &action_topic_replicas, .options = MOVE_OPTIONS,
-     .example = "orders --replication-factor 3", .option_has_value = true},
-    {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
-     .options = "filter", .confirm = "TOPIC", .example = "orders --confirm orders"},
-    {"topic tail", "TOPIC[-PARTITION] [FROM]",
-     "show the latest records and transaction markers. FROM is earliest, latest, an offset, -N for "
-     "the last N records alone, or a time such as 14:30 or 2h (ago)",
-     .run = topic_consume_run, .prompt = record_commands_tail, .prompt_view = &view_messages,
-     .prepare = topic_tail_prepare, .options = "jq columns uncommitted " PROTO_OPTIONS,
-     .formats = "csv", .example = "orders-0 -5"},
-    {"topic copy", "TOPIC[-PARTITION] DESTINATION",
-     "copy committed records, such as those of a dead-letter topic, into the topic DESTINATION, "
-     "with their keys, headers and timestamps",
-     .run = topic_copy_run, .prompt = copy_advice_show, .prepare = topic_copy_prepare,
-     .access = COMMAND_WRITES,
-     .options =
-         "from to partition key value header text jq limit to-context no-validate keep-partitions "
-         "partitioner new-timestamps allow-expiry rate continue dry-run confirm " PROTO_OPTIONS,
-     .example = "orders.dlq orders --from 2h --rate 500 --dry-run"},
-    {"topic truncate", "TOPIC[-PARTITION] [TO]",
-     "delete the records before TO, which is an offset, a time such as 14:30 or 7d (ago), or by "
-     "default latest",
-     .action = &action_topic_truncate, .file_action = &action_topic_truncate,
-     .file_help = "FILE lists offsets, as for kafka-delete-records.sh", .file_synopsis = "@FILE",
-     .options = "save-plan", .confirm = "TOPIC, or cluster for several",
-     .example = "orders 7d --confirm orders"},
-    {"topic undelete", "HELD-TOPIC...",
-     "bring back held topics with their settings and group offsets; give a name, a topic id or a "
-     "pattern such as 'app-*'",
-     .action = &action_topic_undelete, .options = "as replace allow-loss",
-     .confirm = "NAME with --replace, cluster to replace several, or access if --as adds readers",
-     .example = "orders"},
-    {"topic undelete --strays", "NAME...",
-     "after the loss of all metadata, recreate topics and group offsets from the brokers' strays; "
-     "NAME may be a topic id or a pattern",
-     .action = &action_topic_adopt, .options = "allow-loss no-groups", .example = "'*' --dry-run"},
-    {"topic purge", "NAME",
-     "erase all deleted topics of this name and their restore points, and wait for every broker; "
-     "NAME may be the id of one",
-     .action = &action_topic_purge, .options = "unheld", .confirm = "NAME",
-     .example = "orders --confirm orders"},
+/* A table whose first row has no position comes last. */
+#define INSERT_TABLE(rows, table)                                                                  \
+    do {                                                                                           \
+        int position = INT_MAX;                                                                    \
+        for (auto row = (table); row != nullptr && row->name != nullptr; row++) {                  \
+            position = row->position != 0 ? row->position : position;                              \
+            insert_row(rows, row, position);                                                       \
+        }                                                                                          \
+    } while (false)
 
-    {"group list", "[TOPIC]", "list the groups with their lag", .view = &view_groups,
-     .prepare = once_prepare_group_list, .options = "details",
-     .common = "list the groups with their lag"},
-    {"group describe", "GROUP", "show a group's members, offsets and lag", .view = &view_group,
-     .options = "filter", .example = "billing",
-     .common = "show a group's offsets, and why it lags"},
-    {"group describe --members", "GROUP", "list a group's members with their partitions or tasks",
-     .view = &view_group_members, .options = "filter", .example = "billing"},
-    {"group describe --tasks", "GROUP", "list the active and standby tasks of a streams group",
-     .view = &view_group_tasks, .example = "word-count", .options = "filter"},
-    {"group describe --topology", "GROUP", "show the source and internal topics of a streams group",
-     .view = &view_group_topology, .example = "word-count"},
-    {"group describe --config", "GROUP", "show a group's settings", .view = &view_configs,
-     .example = "billing"},
-    {"group check", "GROUP",
-     "test whether a group is keeping up; exits with 0 (yes), 1 (no) or 3 (unknown)",
-     .run = health_check_run, .prepare = health_check_prepare_group, .is_check = true,
-     .options = "wait", .example = "billing"},
-    {"group reset", "GROUP TO [TOPIC[-PARTITION]]",
-     "reset a group's committed offsets, or a share group's start offsets. TO is earliest, latest, "
-     "an offset, a shift (+N or -N), a "
-     "time such as 14:30 or 2h (ago), current (latest where there is no commit), @FILE to read "
-     "offsets from a CSV file, or none to delete the offsets. With a topic, the reset covers all "
-     "its partitions, or those in TOPIC:0,1,2, and the group may be new. GROUP may be a pattern "
-     "such as '*'",
-     .action = &action_reset_matching, .file_action = &action_reset_file,
-     .file_help = "FILE has the lines group,topic,partition,offset, and all its groups are reset",
-     .file_synopsis = "@FILE", .options = SAVE_OPTIONS, .formats = "csv",
-     .prepare = options_require_dry_run_for_csv, .example = "billing 2h orders",
-     .common = "move a group's offsets"},
-    {"group reset --create-share", "NAME TO TOPIC[-PARTITION]",
-     "create a share group that starts at TO, which is as in `group reset`",
-     .action = &action_create_share_group, .example = "workers earliest jobs"},
-    {"group skip", "GROUP TOPIC-PARTITION OFFSET [DEAD_LETTER_TOPIC]",
-     "get a group past a bad record: copy the records from its committed offset through OFFSET to "
-     "a dead-letter topic, and commit the next offset when the group has no members. It waits for "
-     "that for 2 minutes, or for --timeout",
-     .action = &action_group_skip, .prepare = options_merge_dead_letter, .options = "dead-letter",
-     .confirm = "GROUP, or access if the copies have more readers",
-     .example = "billing orders:2 798 --confirm billing"},
-    {"group alter", "GROUP KEY[=VALUE]...",
-     "change a group's settings; KEY without a value removes the override",
-     .action = &action_group_config, .options = "filter",
-     .example = "billing consumer.session.timeout.ms=60s"},
-    {"group delete", "GROUP", "delete an empty group and its offsets",
-     .action = &action_group_delete, .options = "filter", .confirm = "GROUP",
-     .example = "billing --confirm billing"},
-    {"group remove-member", "GROUP MEMBER|all",
-     "remove a member without waiting for its session to expire; MEMBER is a member id or an "
-     "instance id",
-     .action = &action_group_remove_member, .confirm = "GROUP for all",
-     .example = "billing billing-3"},
-    {"group mute", "GROUP", "stop reporting the problems of a retired group on this machine",
-     .run = mute_group_run, .prompt = prompt_commands_mute, .example = "billing"},
-    {"group mute --off", "GROUP", "the same as group unmute", .run = mute_group_run_unmute,
-     .prompt = prompt_commands_unmute, .example = "billing"},
-    {"group unmute", "GROUP", "report a muted group's problems again", .run = mute_group_run_unmute,
-     .prompt = prompt_commands_unmute, .example = "billing"},
-
-    {"broker list", "", "list the brokers", .view = &view_brokers},
-    {"broker list --dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
-    {"broker list --apis", "", "list the versions of the APIs that each broker supports",
-     .run = metadata_listings_apis, .options = "filter", .formats = "csv"},
-    {"broker describe", "BROKER", "list the partitions that a broker hosts",
-     .view = &view_partitions, .example = "2", .options = "filter"},
-    {"broker describe --leaders", "BROKER", "list the partitions that a broker leads",
-     .view = &view_partitions, .example = "2", .options = "filter"},
-    {"broker describe --config", "BROKER", "show a broker's settings", .view = &view_configs,
-     .example = "2"},
-    {"broker describe --loggers", "BROKER", "show a broker's log levels", .view = &view_configs,
-     .section = &section_loggers, .example = "2", .options = "filter"},
-    {"broker check", "BROKER",
-     "test whether a broker is safe to restart; exits with 0 (yes), 2 (no) or 3 (unknown)",
-     .run = health_check_run, .prepare = health_check_prepare_broker, .is_check = true,
-     .options = "wait", .example = "2 --wait --timeout 5m"},
-    {"broker evacuate", "BROKER", "move leadership off a broker without moving data",
-     .action = &action_evacuate, .options = SAVE_OPTIONS " force", .example = "2",
-     .common = "move the leaders off a broker, for maintenance"},
-    {"broker evacuate --no-maintenance", "BROKER [FOLLOWER]",
-     "move leadership off a broker that is still to be rebuilt if it fails. With FOLLOWER, give "
-     "only the partitions with that follower another preferred leader",
-     .action = &action_transfer_leaders, .options = SAVE_OPTIONS " force", .example = "3"},
-    {"broker evacuate --mark-only", "BROKER",
-     "only begin the maintenance; the controller moves the leaders unless a node runs Apache Kafka",
-     .action = &action_begin_maintenance, .example = "2"},
-    {"broker return-leaders", "BROKER", "end a broker's evacuation, and move leadership back to it",
-     .action = &action_restore, .options = SAVE_OPTIONS, .example = "2"},
-    {"broker return-leaders --mark-only", "BROKER",
-     "only end the maintenance; the controller returns the leaders that it has moved",
-     .action = &action_end_maintenance, .example = "2"},
-    {"broker alter", "BROKER KEY[=VALUE]...",
-     "change a broker's settings; KEY without a value removes the override",
-     .action = &action_broker_config, .confirm = "BROKER when reducing retention",
-     .example = "2 message.max.bytes=4MiB"},
-    {"broker alter --loggers", "BROKER [LOGGER=]LEVEL...",
-     "change a broker's log level until it restarts; LEVEL is ERROR, WARN, INFO or DEBUG",
-     .action = &action_log_levels, .example = "2 DEBUG"},
-    {"broker drain", "BROKER", "move all replicas off a broker", .action = &action_drain,
-     .options = MOVE_OPTIONS " no-wait", .example = "4 --dry-run"},
-    {"broker drain --dir", "BROKER DIR",
-     "move all replicas in a log directory to the broker's other directories",
-     .action = &action_empty_dir, .example = "2 --dir /disk1/kafka --dry-run",
-     .option_has_value = true},
-    {"broker fill", "BROKER", "move replicas to a new broker until it has an even share",
-     .action = &action_spread, .options = MOVE_OPTIONS " no-wait", .example = "4 --dry-run"},
-    {"broker retire", "BROKER",
-     "take a node out of the cluster for good: drain it, have it stopped, and remove its vote and "
-     "its registrations. BROKER may be a dedicated controller",
-     .run = broker_retire_run, .prepare = broker_retire_prepare, .access = COMMAND_WRITES,
-     .options = "exec node-timeout throttle allow-two-voters allow-outage dry-run confirm",
-     .confirm = "BROKER", .example = "4 --dry-run"},
-    {"broker unregister", "BROKER", "remove the registration of a stopped broker",
-     .action = &action_unregister, .confirm = "BROKER", .example = "4 --confirm 4"},
-    {"broker unregister --controller", "NODE",
-     "remove the registration of a stopped controller, which would block feature upgrades",
-     .action = &action_unregister_controller, .confirm = "NODE", .example = "4 --confirm 4"},
-    {"broker cordon", "BROKER DIR",
-     "stop placing new replicas in a log directory; DIR may be * for all", .action = &action_cordon,
-     .example = "2 /disk1/kafka"},
-    {"broker cordon --off", "BROKER DIR", "the same as broker uncordon", .action = &action_uncordon,
-     .example = "2 /disk1/kafka"},
-    {"broker uncordon", "BROKER DIR", "let a log directory receive new replicas again",
-     .action = &action_uncordon, .example = "2 /disk1/kafka"},
-
-    {"partition list", "[TOPIC]", "list the partitions with their leaders, replicas and lag",
-     .view = &view_partitions},
-    {"partition list --under-replicated", "[TOPIC]",
-     "list the partitions with a replica outside the ISR", .view = &view_partitions},
-    {"partition list --reassignments", "", "list the reassignments in progress",
-     .view = &view_reassignments},
-    {"partition list --damage", "", "list the damaged ranges of all replicas",
-     .view = &view_damage},
-    {"partition describe", "TOPIC-PARTITION", "show a partition's writers, readers and keys",
-     .view = &view_partition, .prompt = prompt_commands_open_row, .prompt_view = &view_partition,
-     .options = "filter", .example = "orders-3"},
-    {"partition elect", "[TOPIC[-PARTITION]]",
-     "elect preferred leaders for a partition, a topic, broker=ID or the whole cluster",
-     .action = &action_elect, .file_action = &action_elect_file,
-     .file_help = "FILE lists partitions, as for kafka-leader-election.sh",
-     .file_synopsis = "@FILE", .options = "save-plan force", .example = "orders"},
-    {"partition elect --to", "TOPIC-PARTITION BROKER",
-     "move the leader to an in-sync follower, and make it preferred", .option_has_value = true,
-     .action = &action_set_leader, .options = SAVE_OPTIONS " force", .example = "orders-0 --to 3"},
-    {"partition elect --unclean", "[TOPIC[-PARTITION] [BROKER]]",
-     "give offline partitions, by default all, a leader from outside the ISR: the most complete "
-     "live replica, or BROKER. Records may be lost",
-     .action = &action_unclean, .file_action = &action_unclean_file,
-     .file_help = "FILE lists partitions, as for kafka-leader-election.sh",
-     .file_synopsis = "@FILE", .options = "save-plan",
-     .confirm = "TOPIC[-PARTITION], or cluster for all", .example = "orders-0 --dry-run"},
-    {"partition reassign", "TOPIC-PARTITION BROKERS|cancel",
-     "reassign replicas; BROKERS is a list such as 2,3,1 (preferred leader first)",
-     .action = &action_reassign, .file_action = &action_reassign_file,
-     .file_help = "FILE is a reassignment file of kafka-reassign-partitions.sh, or with BROKERS "
-                  "its file of topics to move. verify exits with 1 until the cluster matches the "
-                  "file, and then removes the throttles, as cancel does",
-     .file_synopsis = "@FILE [verify|cancel|BROKERS]",
-     .options = MOVE_OPTIONS " replica-alter-log-dirs-throttle disallow-replication-factor-change "
-                             "preserve-throttles no-wait",
-     .example = "orders-0 2,3,1"},
-    {"partition reassign --dir", "TOPIC-PARTITION BROKER DIR|cancel",
-     "move a replica to another log directory of its broker", .action = &action_move_dir,
-     .example = "orders-0 2 --dir /disk2/kafka", .option_has_value = true},
-    {"partition skip-damage", "TOPIC-PARTITION [OFFSET]",
-     "give up the records of a damaged range that cannot be repaired; OFFSET is any offset in it",
-     .action = &action_skip_damage, .confirm = "TOPIC-PARTITION",
-     .example = "orders-0 1200 --dry-run"},
-
-    {"client list", "", "list the clients with their traffic, the busiest first",
-     .view = &view_clients},
-    {"client list --failures", "",
-     "list the rejected writes, failed logins and other failures of the last ten minutes",
-     .view = &view_client_failures},
-
-    {"change list", "", "list the cluster changes made from this machine, newest first",
-     .run = change_commands_list, .prompt = action_dialog_list_changes,
-     .prompt_view = &view_changes, .access = COMMAND_LOCAL},
-    {"change describe", "ID|last", "show the objects of a change, with their old and new values",
-     .run = change_commands_describe, .prompt = action_dialog_describe_change,
-     .prompt_view = &view_change, .access = COMMAND_LOCAL, .example = "last"},
-    {"change undo", "ID|last",
-     "undo a change; exits with 1 if an object has changed again or cannot be restored",
-     .action = &action_undo, .options = "save-plan", .example = "last"},
-    {"change continue", "ID|last", "continue an interrupted change", .action = &action_resume,
-     .run = cluster_restart_resume, .prepare = cluster_restart_prepare,
-     .options = RESTART_OPTIONS " kafka-command", .example = "last"},
-    {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
-     .run = change_commands_forget, .prompt = action_dialog_forget, .access = COMMAND_LOCAL,
-     .example = "last"},
-
-    {"user list", "", "list the users that have SCRAM credentials, ACLs or quotas",
-     .view = &view_users},
-    {"user list --blocked", "", "list the blocked users", .run = backup_list_blocked_users,
-     .options = "filter", .formats = "csv"},
-    {"user create", "NAME [scram-sha-256|scram-sha-512] [iterations=N]",
-     "create SCRAM credentials, by default for both mechanisms; the password is asked for, or read "
-     "from standard input",
-     .action = &action_user_create, .options = "new-password-file", .example = "alice"},
-    {"user provision", "NAME [RIGHT=OBJECT]...",
-     "give an application or a person a user with a random password, its ACLs, and the files "
-     "NAME.properties "
-     "and NAME.kcat. RIGHT is write, read, create, mirror-from or mirror-to for a topic, group, or "
-     "transactional-id. A final * makes a name a prefix, and the default group is NAME. "
-     "role=viewer can monitor, but not read records; role=operator can read and administer "
-     "everything",
-     .run = user_provision_run, .access = COMMAND_WRITES,
-     .options = "out new-password reuse-password dry-run confirm",
-     .example = "billing read=orders write=invoices"},
-    {"user alter", "USER [scram-sha-256|scram-sha-512] [iterations=N]",
-     "change the password of a user's SCRAM credentials", .action = &action_user_set_password,
-     .options = "new-password-file", .example = "alice --new-password-file alice.txt"},
-    {"user delete", "USER [scram-sha-256|scram-sha-512]", "delete a user's SCRAM credentials",
-     .action = &action_user_delete, .confirm = "USER", .example = "alice --confirm alice"},
-    {"user block", "USER",
-     "close a user's connections on all nodes, and refuse its passwords, tokens and certificates",
-     .action = &action_user_block, .example = "alice"},
-    {"user block --off", "USER", "the same as user unblock", .action = &action_user_unblock,
-     .example = "alice"},
-    {"user unblock", "USER", "let a blocked user log in again", .action = &action_user_unblock,
-     .example = "alice"},
-
-    {"acl list", "[USER] [RESOURCE]... [member-of=GROUP]...",
-     "list all ACLs, or those that apply to a user or resource", .view = &view_acls,
-     .example = "topic:orders"},
-    {"acl create", "USER OPERATIONS [RESOURCE]... [host=ADDRESS]...",
-     "allow access. OPERATIONS is producer, consumer or a list such as read,describe. RESOURCE is "
-     "cluster, topic:NAME, group:NAME or transactional-id:NAME; a final * makes NAME a prefix. "
-     "role=viewer or role=operator replaces both. USER can be Group:NAME, a group in OAuth tokens",
-     .action = &action_acl_allow, .example = "alice consumer topic:orders 'group:billing-*'"},
-    {"acl create --deny", "USER OPERATIONS RESOURCE... [host=ADDRESS]...",
-     "forbid access, whatever other ACLs allow", .action = &action_acl_deny,
-     .confirm = "cluster if you could be locked out",
-     .example = "alice write topic:orders host=10.9.0.0/16"},
-    {"acl delete", "USER [OPERATIONS] [RESOURCE]... [host=ADDRESS] [allow|deny]",
-     "delete a user's ACLs; an omitted argument matches everything", .action = &action_acl_delete,
-     .confirm = "cluster if you could be locked out", .example = "alice topic:orders --dry-run"},
-    {"acl check", "USER OPERATION RESOURCE [host=ADDRESS] [member-of=GROUP]...",
-     "name the ACL that decides a request; in a shell, exits with 1 if the ACLs do not allow it",
-     .view = &view_acls, .example = "alice read topic:orders"},
-
-    {"quota list", "[ENTITY]...", "list all quotas, or those of an entity and their defaults",
-     .view = &view_limits, .section = &section_quotas, .example = "user=alice"},
-    {"quota alter", "ENTITY QUOTA=LIMIT...",
-     "create or change limits for clients, per second and broker. ENTITY is user=NAME, client=ID, "
-     "both, or ip=ADDRESS; * "
-     "is the default. QUOTA is produce or fetch (10MB), request (50%), mutations or connections",
-     .action = &action_quota_set, .example = "user=alice produce=10MB request=50%"},
-    {"quota delete", "ENTITY [QUOTA]...", "delete all quotas of an entity, or the named ones",
-     .action = &action_quota_delete, .example = "user=alice produce"},
-
-    {"schema list", "[TOPIC]", "list the registry's subjects, or those named after a topic",
-     .view = &view_subjects, .run = registry_session_run, .example = "orders"},
-    {"schema describe", "SUBJECT", "list a subject's versions and references",
-     .view = &view_subjects, .run = registry_session_run, .example = "orders-value"},
-    {"schema describe --text", "SUBJECT [VERSION]", "print a schema, by default the latest",
-     .view = &view_schema, .formats = "raw", .run = registry_session_run,
-     .example = "orders-value 2"},
-    {"schema describe --diff", "SUBJECT [OLD [NEW]]",
-     "compare two versions, by default the last two", .view = &view_schema,
-     .run = registry_session_run, .example = "orders-value 1 3"},
-    {"schema create", SCHEMA_SYNOPSIS, "register a schema as the subject's next version",
-     .action = &action_schema_register, .example = "orders-value order.proto money.proto=money:1"},
-    {"schema check", SCHEMA_SYNOPSIS,
-     "test a schema, with its references; exits with 0 (compatible), 1 (not) or 3 (unknown)",
-     .view = &view_schema, .run = registry_session_run, .example = "orders-value order.avsc"},
-    {"schema alter", "SUBJECT LEVEL",
-     "set a subject's compatibility level, such as BACKWARD or FULL_TRANSITIVE; global removes it",
-     .action = &action_schema_level, .example = "orders-value FULL"},
-
-    {"connector list", "[TOPIC]",
-     "list the connectors with their state and lag, or those that write or read a topic",
-     .view = &view_connectors},
-    {"connector list --plugins", "", "list the connector classes, converters and transformations",
-     .view = &view_connector_plugins},
-    {"connector describe", "CONNECTOR",
-     "show a connector's tasks, topics, masked config and stack traces", .view = &view_connector,
-     .example = "archive"},
-    {"connector describe --offsets", "CONNECTOR", "list a connector's offsets",
-     .view = &view_connector_offsets, .example = "archive", .options = "filter"},
-    {"connector restart", "CONNECTOR... [failed|TASK]",
-     "restart connectors and their tasks, only what has failed, or one task. CONNECTOR may be a "
-     "pattern such as '*'",
-     .action = &action_connector_restart, .example = "'*' failed"},
-    {"connector pause", "CONNECTOR...", "suspend a connector's tasks",
-     .action = &action_connector_pause, .example = "archive"},
-    {"connector resume", "CONNECTOR...", "start a paused or stopped connector",
-     .action = &action_connector_resume, .example = "archive"},
-    {"connector stop", "CONNECTOR...",
-     "shut down a connector's tasks, so that its offsets can be changed",
-     .action = &action_connector_stop, .example = "archive"},
-    {"connector create", "CONNECTOR|@FILE [@FILE] [KEY=VALUE]...",
-     "create a connector from JSON, a properties file or arguments",
-     .action = &action_connector_create, .example = "@archive.json initial_state=STOPPED"},
-    {"connector alter", "CONNECTOR @FILE|KEY[=VALUE]...",
-     "change a connector's settings; KEY without a value removes it, and a file replaces them all",
-     .action = &action_connector_config, .example = "archive tasks.max=4"},
-    {"connector reset", "CONNECTOR @FILE|PARTITION=OFFSET...",
-     "reset a stopped connector's offsets; OFFSET is a number, earliest or latest for a sink, JSON "
-     "for a "
-     "source, or none",
-     .action = &action_connector_offsets, .example = "archive orders-0=42"},
-    {"connector reset --all", "CONNECTOR", "remove all offsets of a stopped connector",
-     .action = &action_connector_reset, .example = "archive"},
-    {"connector delete", "CONNECTOR", "delete a connector; its offsets remain",
-     .action = &action_connector_delete, .confirm = "CONNECTOR if its config has secrets",
-     .example = "archive"},
-
-    {"transaction list", "", "list the transactions and find hanging ones",
-     .view = &view_transactions},
-    {"transaction describe", "TXN",
-     "show a transaction's partitions; TXN is a transactional id or producer:ID",
-     .view = &view_transaction, .example = "payments-1"},
-    {"transaction abort", "TXN",
-     "abort a hanging transaction with markers, or an open one by fencing its producer",
-     .action = &action_abort_transaction, .confirm = "TXN", .example = "payments-1 --dry-run"},
-
-    {"backup describe", "", "show what a disaster would lose of each topic, and the restores",
-     .view = &view_backups},
-    {"backup list", "[NAME]...",
-     "list the topics of a backup with their restore points, or the partitions of some; exits "
-     "with 1 if it has a problem",
-     .run = backup_list_run, .options = "source source-cluster verify at points filter",
-     .formats = "csv", .example = "'*' --source cluster-1/"},
-    {"backup restore", "NAME... [KEY=VALUE]...",
-     "create topics from a backup. NAME may be a topic id or a pattern such as '*', and KEY=VALUE "
-     "replaces a setting",
-     .action = &action_backup_restore,
-     .options =
-         "source source-cluster verify at as on-gap acls quotas defaults policies allow-expiry "
-         "borrow no-groups no-wait",
-     .confirm = "cluster with --defaults or a lock-out, or access if principals gain any",
-     .example = "orders --source cluster-1/ --dry-run"},
-    {"backup purge", "TOPIC",
-     "erase a topic's earlier restore points, and with them its deleted records",
-     .action = &action_backup_purge, .options = "before", .confirm = "TOPIC",
-     .example = "orders --before 2d --dry-run"},
-    {"backup claim", "", "make this cluster the owner of its key prefix in the object store",
-     .action = &action_backup_claim, .confirm = "cluster", .example = "--confirm cluster"},
-    {"backup claim --borrowed", "TOPIC",
-     "copy the segments that a restored topic borrows from its source; TOPIC may be a pattern",
-     .action = &action_backup_take_over, .options = "no-wait", .example = "orders"},
-    {"backup claim --fork", "",
-     "let a copy of a cluster, or a reverted one, continue under a new key prefix. It reads the "
-     "existing objects, and never deletes them",
-     .action = &action_backup_fork, .confirm = "cluster", .example = "--dry-run"},
-
-    {"mirror list", "[PATTERN]", "list the mirror topics, with their source, state and lag",
-     .view = &view_topics, .section = &section_mirrors},
-    {"mirror run", "[TOPIC]...",
-     "copy topics from any Kafka cluster to this one, with their offsets, settings and groups' "
-     "offsets, and follow them until it is stopped. TOPIC may be a pattern; the default is all",
-     .run = mirror_run_run, .prepare = mirror_command_prepare, .access = COMMAND_WRITES,
-     .options = "source source-config exclude throttle replication-factor config dry-run confirm",
-     .example = "--source old-kafka:9092 'shop.*'"},
-    {"mirror promote", "TOPIC...",
-     "switch to this cluster as planned: check that the source is no longer used, copy its last "
-     "records and offsets, and make the mirror topics writable",
-     .run = mirror_promote_run, .prepare = mirror_command_prepare, .access = COMMAND_WRITES,
-     .options = "source source-config exclude dry-run confirm",
-     .confirm = "TOPIC, or cluster for several",
-     .example = "--source old-kafka:9092 'shop.*' --dry-run"},
-    {"mirror failover", "TOPIC...",
-     "make mirror topics writable at once, without their source, and print the offsets from which "
-     "records may be missing. TOPIC may be a pattern such as '*'",
-     .action = &action_mirror_failover, .confirm = "TOPIC, or cluster for several",
-     .example = "'*' --dry-run"},
-
-    {"healing describe", "",
-     "show what the cluster is moving and why, what is blocked, and its recent decisions",
-     .view = &view_healing},
-    {"healing accept", GOAL_SYNOPSIS, "start a proposal, or a rebuild before its delay has passed",
-     .action = &action_healing_accept, .options = "throttle", .example = "rebuild 4"},
-    {"healing cancel", GOAL_SYNOPSIS,
-     "cancel the remaining moves; a drained broker may then receive replicas again",
-     .action = &action_healing_cancel, .example = "drain 4"},
-    {"healing pause", "", "let the running moves finish, and start no others",
-     .action = &action_healing_pause},
-    {"healing pause --off", "", "the same as healing resume", .action = &action_healing_resume},
-    {"healing resume", "", "end a pause", .action = &action_healing_resume},
-
-    {"quorum describe", "", "show the voters and observers of the metadata quorum",
-     .view = &view_quorum},
-    {"quorum add-voter", "NODE NAME://HOST:PORT",
-     "make a running observer a voter; give its controller listeners, separated by commas",
-     .action = &action_quorum_voter, .example = "4 CONTROLLER://host4:9093"},
-    {"quorum remove-voter", "NODE", "remove a voter from the quorum",
-     .action = &action_quorum_voter, .options = "allow-two-voters", .confirm = "NODE",
-     .example = "4 --confirm 4"},
-
-    {"policy list", "[PREFIX]", "list the rules for topics, and each tenant's use of its totals",
-     .view = &view_limits, .section = &section_policies, .example = "team-a."},
-    {"policy alter", "PREFIX RULE=VALUE...",
-     "create or change the rules for the topics whose names start with PREFIX. RULE is partitions, "
-     "replication.factor or "
-     "a topic config (MIN..MAX, A,B or not:A,B), name (a pattern), manual.assignment (false), "
-     "total.topics, total.partitions or total.retention.bytes. With exception=true, the rules "
-     "replace those of shorter prefixes",
-     .action = &action_policy_set, .example = "team-a. retention.ms=1h..7d total.partitions=500"},
-    {"policy delete", "PREFIX [RULE]...", "delete all rules of a prefix, or the named ones",
-     .action = &action_policy_delete, .example = "team-a. retention.ms"},
-
-    {"token list", "", "list the delegation tokens that you may see, without their passwords",
-     .view = &view_expiry, .section = &section_tokens},
-    {"token create", "[owner=NAME] [renewer=NAME]... [lifetime=DURATION]",
-     "create a delegation token, by default for yourself and with the cluster's longest lifetime",
-     .action = &action_token_create, .example = "renewer=scheduler lifetime=3d"},
-    {"token export", "TOKEN_ID",
-     "print the client properties that log in with a token, including its password",
-     .run = token_export_run, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw"},
-    {"token renew", "TOKEN_ID [DURATION]",
-     "make a token expire DURATION from now, by default after the cluster's longest period",
-     .action = &action_token_renew, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw 12h"},
-    {"token delete", "TOKEN_ID",
-     "expire a token now; sessions that have used it continue until its former expiry",
-     .action = &action_token_expire, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw"},
-
-    {"set-aside list", "[TOPIC]", "list the data that brokers keep apart from their live replicas",
-     .view = &view_set_aside},
-    {"set-aside consume", "ID [topic=TOPIC] [broker=BROKER]",
-     "print an item's records; aborted ones, and those whose outcome is not in the item, are "
-     "marked. Exits with 1 if part of it was not read",
-     .run = print_item_records_run, .options = "limit committed no-decode " PROTO_OPTIONS,
-     .formats = "csv raw", .example = "5f0c21ab --format json"},
-    {"set-aside purge", "ID|topic=TOPIC|broker=BROKER...",
-     "erase these items, or all those of a topic or broker, and wait until they are gone",
-     .action = &action_set_aside_purge,
-     .confirm = "TOPIC, or cluster for several, if it may be the last copy",
-     .example = "topic=orders broker=3 --dry-run"},
-
-    {"subscription list", "", "list the subscriptions to clients' own metrics",
-     .run = subscription_list_run, .options = "filter", .formats = "csv"},
-    {"subscription alter", "NAME KEY[=VALUE]...",
-     "create or change a subscription. KEY is metrics, interval.ms or match; without a value it is "
-     "removed, and the subscription ends with its last setting",
-     .action = &action_subscription_config,
-     .example = "senders metrics=org.apache.kafka.producer."},
-
-    {"help", "[NOUN [VERB]]", "show help", .run = help_run, .prompt = prompt_commands_help,
-     .prompt_view = &view_help, .access = COMMAND_STANDALONE, .example = "topic create"},
-    {"completion", "bash|zsh",
-     "print a Tab completion script; load it with: source <(barnabas completion bash)",
-     .run = shell_completion_run, .access = COMMAND_STANDALONE},
-
-    {"search", "TEXT|key=|value=|header=|from=|to=|partition=|jq=...",
-     "search the whole topic for records that meet every condition",
-     .prompt = record_commands_search},
-    {"produce", "TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE",
-     "preview and produce a record; the rest of the line is its value",
-     .prompt = record_commands_produce, .prompt_view = &view_message, .access = COMMAND_WRITES},
-    {"republish", "[TOPIC[-PARTITION]]", "preview and produce a copy of the selected record",
-     .prompt = record_commands_republish, .access = COMMAND_WRITES},
-    {"confirm", "CLUSTER", "produce the previewed record to a protected cluster",
-     .prompt = record_commands_confirm},
-    {"from", "FROM", "show messages starting at this offset or time",
-     .prompt = record_commands_seek},
-    {"columns", "[COLUMN]...",
-     "choose the columns of records, such as offset,value.total,headers.trace-id",
-     .prompt = record_commands_choose_columns},
-    {"at", "TIME", "show the cluster as it was at TIME, such as 02:40 or 20m (ago)",
-     .prompt = prompt_commands_play_back},
-    {"write", "FILE", "export the rows as text, .csv or .json", .prompt = prompt_commands_export},
-    {"open", "", "open the selected row, such as a client, a directory, an incident or a record",
-     .prompt = prompt_commands_open_selected},
-    {"open --schema", "", "show the schemas of a record in :messages",
-     .prompt = record_commands_show_schema, .prompt_view = &view_message},
-    {"internal", "", "show or hide internal topics", .prompt = prompt_commands_toggle_internal},
-    {"sort", "COLUMN", "sort by the column with this title", .prompt = prompt_commands_sort},
-    {"theme", "dark|light|colour-blind|auto", "change the colours",
-     .prompt = prompt_commands_set_theme},
-    {"mouse", "on|off", "use the mouse, or leave it to the terminal for selecting text",
-     .prompt = prompt_commands_set_mouse},
-    {"refresh", "[SECONDS]", "refresh now, or set the refresh interval",
-     .prompt = prompt_commands_refresh},
-    {"refresh --pause", "", "pause or resume automatic refresh", .prompt = prompt_commands_pause},
-    {"quit", "", "quit the console", .prompt = prompt_commands_quit},
-    {.name = NULL},
+struct collection {
+    struct sorted_rows nouns;
+    struct sorted_rows commands;
+    struct sorted_rows aliases;
 };
 
-static const struct command_alias aliases[] = {
-    {"overview", "cluster describe"},
-    {"contexts", "cluster list"},
-    {"ctx", "cluster list"},
-    {"events", "cluster describe --events"},
-    {"certificates", "cluster describe --certificates"},
-    {"leaders", "cluster describe --leaders"},
-    {"links", "cluster describe --links"},
-    {"configs", "cluster describe --config"},
-    {"brokers", "broker list"},
-    {"log-dirs", "broker list --dirs"},
-    {"topics", "topic list"},
-    {"messages", "topic tail"},
-    {"partitions", "partition list"},
-    {"urp", "partition list --under-replicated"},
-    {"reassignments", "partition list --reassignments"},
-    {"damage", "partition list --damage"},
-    {"groups", "group list"},
-    {"clients", "client list"},
-    {"failures", "client list --failures"},
-    {"connectors", "connector list"},
-    {"transactions", "transaction list"},
-    {"schemas", "schema list"},
-    {"users", "user list"},
-    {"acls", "acl list"},
-    {"quotas", "quota list"},
-    {"policies", "policy list"},
-    {"tokens", "token list"},
-    {"self-healing", "healing describe"},
-    {"backups", "backup describe"},
-    {"changes", "change list"},
-    {"q", "quit"},
-    {.name = NULL},
-};
+static void collect(struct collection *all, const struct feature_grammar *g)
+{
+    INSERT_TABLE(&all->nouns, g->nouns);
+    INSERT_TABLE(&all->commands, g->commands);
+    INSERT_TABLE(&all->aliases, g->aliases);
+}
 
-const struct grammar command_table = {commands, nouns, aliases, prompt_options_run_action};
+/* Copies the commands of `noun`, each followed by its forms, and returns the end of the copies.
+ * If `noun` is NULL, it copies those whose name is one word. */
+static struct command *copy_commands(struct command *to, const struct sorted_rows *all,
+                                     const char *noun)
+{
+    FOR_EACH_ITEM(item, *all) {
+        const struct command *c = item->row;
+        if (noun != nullptr ? command_verb(c, noun) == nullptr : strchr(c->name, ' ') != nullptr) {
+            continue;
+        }
+        *to++ = *c;
+        size_t size = strlen(c->name);
+        FOR_EACH_ITEM(other, *all) {
+            const struct command *form = other->row;
+            if (strncmp(form->name, c->name, size) == 0 && starts_with(form->name + size, " --")) {
+                *to++ = *form;
+            }
+        }
+    }
+    return to;
+}
+
+static struct grammar build_grammar()
+{
+    static struct command_noun nouns[MAX_ROWS + 1];
+    static struct command commands[MAX_ROWS + 1];
+    static struct command_alias aliases[MAX_ROWS + 1];
+    struct collection all = {};
+    collect(&all, &command_table_core);
+    FEATURES_EACH(g, grammar) {
+        collect(&all, g);
+    }
+    struct command *end = commands;
+    for (int i = 0; i < all.nouns.count; i++) {
+        nouns[i] = *(const struct command_noun *)all.nouns.items[i].row;
+        end = copy_commands(end, &all.commands, nouns[i].name);
+    }
+    end = copy_commands(end, &all.commands, nullptr);
+    /* Otherwise a command lacks its noun, a form lacks its command, or a name is used twice. */
+    ASSERT(end - commands == all.commands.count);
+    for (int i = 0; i < all.aliases.count; i++) {
+        aliases[i] = *(const struct command_alias *)all.aliases.items[i].row;
+    }
+    return (struct grammar){commands, nouns, aliases, prompt_options_run_action};
+}
+
+const struct grammar *command_table()
+{
+    static struct grammar grammar;
+    if (grammar.commands == nullptr) {
+        grammar = build_grammar();
+    }
+    return &grammar;
+}

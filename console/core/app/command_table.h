@@ -1,9 +1,13 @@
-/* The table of all commands. It drives parsing, dispatch, Tab completion, the help screen, --help
- * and the manual page, so a new command needs only a row. */
+/* Merges the commands of all features into one table. It drives parsing, dispatch, Tab completion,
+ * the help screen, --help and the manual page, so a new command needs only a row. */
 #pragma once
 
 #include "console/core/text/command.h"
 
-extern const struct grammar command_table;
+/* Returns the grammar, which the first call builds. Only the main thread may call this. */
+const struct grammar *command_table();
+
+/* The commands of the console itself. */
+extern const struct feature_grammar command_table_core;
 /* What `barnabas` does without a command. Its name is "". */
 extern const struct command command_table_default;

@@ -44,7 +44,7 @@ static const char *help_of_command(const struct command *c, char out[TEXT_MAX])
 {
     text_format(out, "%s%s%s", c->help, c->confirm == NULL ? "" : "; requires --confirm ",
                 text_or(c->confirm, ""));
-    command_append_aliases(&command_table, c, out);
+    command_append_aliases(command_table(), c, out);
     return out;
 }
 
@@ -98,7 +98,7 @@ static char *summarize(const struct command *c, char out[TEXT_MAX])
     size_t size = strcspn(c->help, ";");
     size = stop != NULL && stop < c->help + size ? (size_t)(stop - c->help) : size;
     text_format(out, "%.*s", (int)size, c->help);
-    command_append_aliases(&command_table, c, out);
+    command_append_aliases(command_table(), c, out);
     return out;
 }
 
@@ -147,7 +147,7 @@ static void print_command_help(FILE *to, const struct command *c)
 static void print_noun_help(FILE *to, const struct command_noun *noun)
 {
     fprintf(to, "Usage: barnabas %s VERB [ARGUMENTS] [OPTIONS]\n\n", noun->name);
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         if (command_verb(c, noun->name) != NULL && command_is_available(c, COMMAND_IN_SHELL)) {
             char *help = summarize(c, TEXT_BUFFER);
             command_append_forms(c, COMMAND_IN_SHELL, help);
@@ -174,18 +174,18 @@ static void print_program_help(FILE *to)
 {
     fprintf(to, "Usage: barnabas NOUN VERB [OPTIONS], or barnabas [OPTIONS] to open the console\n");
     fprintf(to, "Common commands:\n");
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         if (c->common != NULL) {
             fprintf(to, "  %-18s%s\n", c->name, c->common);
         }
     }
     fprintf(to, "Nouns (the usual verbs are list, describe, create, alter and delete):\n");
     int count = 0;
-    while (command_table.nouns[count].name != NULL) {
+    while (command_table()->nouns[count].name != NULL) {
         count++;
     }
     for (int left = 0, right = (count + 1) / 2; left < (count + 1) / 2; left++, right++) {
-        const struct command_noun *n = command_table.nouns;
+        const struct command_noun *n = command_table()->nouns;
         fprintf(to, "  %-11s%-*s", n[left].name, right < count ? 27 : 0, n[left].summary);
         fprintf(to, "%-*s%s\n", right < count ? 14 : 0, text_or(n[right].name, ""),
                 text_or(n[right].summary, ""));
@@ -203,7 +203,7 @@ void help_print(const struct options *o, FILE *to)
     } else if (strcmp(o->words[0], OPTIONS_HELP_PAGE) == 0) {
         print_options_help(to);
     } else {
-        print_noun_help(to, command_noun_named(&command_table, o->words[0]));
+        print_noun_help(to, command_noun_named(command_table(), o->words[0]));
     }
 }
 
@@ -281,7 +281,7 @@ static void man_keys_and_mouse(struct bytes *to)
 
 static void man_commands(struct bytes *to, bool in_shell)
 {
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         char help[TEXT_MAX];
         const char *separator = ". Options: ";
         if (command_is_available(c, COMMAND_IN_SHELL) != in_shell) {

@@ -597,7 +597,7 @@ static void report_unknown_option(const char *word, struct err_text *text)
             nearest = row->name;
         }
     }
-    const char *command = command_find_by_keywords(&command_table, COMMAND_IN_SHELL, name);
+    const char *command = command_find_by_keywords(command_table(), COMMAND_IN_SHELL, name);
     if (strstr(bare, "-json-file") != NULL || strcmp(bare, "from-file") == 0) {
         err_set(text, "unknown option %.80s; pass the file as @FILE, and see --help", name);
     } else if (nearest != NULL) {
@@ -725,7 +725,7 @@ static const struct command *find_named_command(int argc, char **argv)
     struct command_call call;
     (void)split_arguments(argc, argv, &a, NULL);
     int first = a.word_count > 0 && str_equal(a.words[0], "help");
-    return command_resolve_name(&command_table, a.words + first, a.word_count - first, &call)
+    return command_resolve_name(command_table(), a.words + first, a.word_count - first, &call)
                ? call.command
                : NULL;
 }
@@ -737,7 +737,7 @@ static bool resolve_command(const struct arguments *a, struct command_call *call
         *call = (struct command_call){.command = &command_table_default};
         return true;
     }
-    if (!command_resolve_name(&command_table, a->words, a->word_count, call)) {
+    if (!command_resolve_name(command_table(), a->words, a->word_count, call)) {
         return false;
     }
     call->command = a->form != NULL ? a->form : call->command;
@@ -753,7 +753,7 @@ static void report_unknown_command(const struct arguments *a, struct err_text *t
     if (strchr(word, ':') != NULL) {
         err_set(text, "unknown command %.80s; to connect to a broker, use -b %.80s", word, word);
     } else {
-        command_explain_unknown(&command_table, COMMAND_IN_SHELL, a->words, a->word_count, text);
+        command_explain_unknown(command_table(), COMMAND_IN_SHELL, a->words, a->word_count, text);
     }
 }
 
@@ -926,7 +926,7 @@ static enum err prepare_command(struct options *o, struct err_text *text)
 /* Returns true if the words select a page of help that is not a command's. */
 static bool names_help_page(const struct arguments *a)
 {
-    return a->word_count == 1 && (command_noun_named(&command_table, a->words[0]) != NULL ||
+    return a->word_count == 1 && (command_noun_named(command_table(), a->words[0]) != NULL ||
                                   strcmp(a->words[0], OPTIONS_HELP_PAGE) == 0);
 }
 

@@ -2,6 +2,7 @@
 #include "console/core/app/options.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/ui/commands.h"
+#include "console/features/records/commands.h"
 
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)
 {

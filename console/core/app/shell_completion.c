@@ -60,7 +60,7 @@ struct typed_line {
 static bool selects_form(const struct typed_line *line, const char *word)
 {
     struct command_call call;
-    return command_resolve(&command_table, line->operands, line->operand_count, &call) &&
+    return command_resolve(command_table(), line->operands, line->operand_count, &call) &&
            command_find_form(call.command, word) != NULL;
 }
 
@@ -116,7 +116,7 @@ static void print_word(UNUSED void *ctx, const char *word)
 static void offer_options(const struct completion *c, const struct typed_line *line)
 {
     struct command_call call = {.command = &command_table_default};
-    command_resolve(&command_table, line->operands, line->operand_count, &call);
+    command_resolve(command_table(), line->operands, line->operand_count, &call);
     completion_offer_forms(c, call.command);
     for (const struct option_row *row = options_table(); row->name != NULL; row++) {
         if (option_applies(row, call.command)) {
@@ -131,12 +131,12 @@ static void offer_options(const struct completion *c, const struct typed_line *l
 static void offer_columns(const char *typed, const struct typed_line *line)
 {
     struct command_call call;
-    if (!command_resolve(&command_table, line->operands, line->operand_count, &call) ||
+    if (!command_resolve(command_table(), line->operands, line->operand_count, &call) ||
         !option_applies(line->pending, call.command)) {
         return;
     }
     if (command_is_action(call.command)) { /* It filters the list of its noun. */
-        command_resolve(&command_table, (const char *[]){line->operands[0], "list"}, 2, &call);
+        command_resolve(command_table(), (const char *[]){line->operands[0], "list"}, 2, &call);
     }
     const struct view_ops *ops = command_view(call.command);
     if (ops == NULL) {
@@ -199,8 +199,8 @@ int shell_completion_print_candidates(char *text)
             add_word(&line, text);
         }
     }
-    const struct completion c = {text,       &command_table, COMMAND_IN_SHELL,
-                                 poll_names, print_word,     &line};
+    const struct completion c = {text,       command_table(), COMMAND_IN_SHELL,
+                                 poll_names, print_word,      &line};
     if (line.pending != NULL && strstr(line.pending->value, "FILE") != NULL) {
         return 1;
     }

@@ -1,7 +1,10 @@
 /* The grammar of commands, "NOUN VERB ARGUMENTS", which the shell and the `:` prompt share.
  *
- * This file defines a row of the command table and the lookups. The rows themselves are in
- * console/core/app/command_table.c, because they point at functions of every module. */
+ * This file defines the rows and the lookups. Each feature has its rows in its feature.c, and
+ * console/core/app/command_table.h merges them.
+ *
+ * The help lists rows in the order of their `position`. A row without one directly follows the row
+ * before it in its table, so a new row needs none. */
 #pragma once
 
 #include "console/base/text_format.h"
@@ -25,9 +28,12 @@ enum command_access {
     COMMAND_STANDALONE /* It does not read console.ini either, and takes no general option. */
 };
 
+/* The exit statuses of a command that has `is_check`. */
+enum { CHECK_OK = 0, CHECK_WARNING = 1, CHECK_CRITICAL = 2, CHECK_UNKNOWN = 3 };
+
 struct command {
     /* "NOUN VERB", or one word. "NOUN VERB --OPTION" is a *form* of that command, which the option
-     * selects wherever it stands among the arguments. Its row follows the command's own. */
+     * selects wherever it stands among the arguments. */
     const char *name;
     /* The arguments, from which their allowed number follows: "[X]" is optional and "..." repeats.
      * Placeholders such as TOPIC select the candidates of Tab completion. */
@@ -62,20 +68,37 @@ struct command {
     const char *confirm; /* For the help: the name that --confirm must repeat, or NULL. */
     const char *common;  /* For the few commands on the first page of the help, their line there. */
     const char *example; /* Example arguments, or NULL. */
+    int position;        /* Among the commands of its noun. The most used come first. */
 };
+
+/* Parts of command.options that several features use. */
+#define COMMAND_SAVE_OPTIONS  "save-plan save-rollback"
+#define COMMAND_MOVE_OPTIONS  COMMAND_SAVE_OPTIONS " throttle"
+#define COMMAND_PROTO_OPTIONS "proto-file proto-path key-message value-message"
 
 struct command_noun {
     const char *name;
     const char *summary;
+    int position;
 };
 
 /* A short name of a command or of a form. */
 struct command_alias {
     const char *name;
     const char *command;
+    int position;
 };
 
-/* Each array ends with a row whose first member is NULL. */
+/* What one feature adds. It may add commands and forms to another feature's nouns and commands.
+ * Each array may be NULL, and ends with a row whose name is NULL. */
+struct feature_grammar {
+    const struct command_noun *nouns;
+    const struct command *commands;
+    const struct command_alias *aliases;
+};
+
+/* The rows of all features, in order. The forms of a command follow it. Each array ends with a row
+ * whose name is NULL. */
 struct grammar {
     const struct command *commands;
     const struct command_noun *nouns;

@@ -1,5 +1,57 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
+#include "console/features/backups/backup_list.h"
 #include "console/features/kinds.h"
+
+static const struct command_noun nouns[] = {
+    {"backup", "restoring topics", .position = 140},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"topic list --deleted", "", "list the deleted topics that are held, backed up or being purged",
+     .run = backup_list_deleted_topics, .options = "filter", .formats = "csv", .position = 20},
+
+    {"user list --blocked", "", "list the blocked users", .run = backup_list_blocked_users,
+     .options = "filter", .formats = "csv", .position = 20},
+
+    {"backup describe", "", "show what a disaster would lose of each topic, and the restores",
+     .view = &view_backups},
+    {"backup list", "[NAME]...",
+     "list the topics of a backup with their restore points, or the partitions of some; exits "
+     "with 1 if it has a problem",
+     .run = backup_list_run, .options = "source source-cluster verify at points filter",
+     .formats = "csv", .example = "'*' --source cluster-1/"},
+    {"backup restore", "NAME... [KEY=VALUE]...",
+     "create topics from a backup. NAME may be a topic id or a pattern such as '*', and KEY=VALUE "
+     "replaces a setting",
+     .action = &action_backup_restore,
+     .options =
+         "source source-cluster verify at as on-gap acls quotas defaults policies allow-expiry "
+         "borrow no-groups no-wait",
+     .confirm = "cluster with --defaults or a lock-out, or access if principals gain any",
+     .example = "orders --source cluster-1/ --dry-run"},
+    {"backup purge", "TOPIC",
+     "erase a topic's earlier restore points, and with them its deleted records",
+     .action = &action_backup_purge, .options = "before", .confirm = "TOPIC",
+     .example = "orders --before 2d --dry-run"},
+    {"backup claim", "", "make this cluster the owner of its key prefix in the object store",
+     .action = &action_backup_claim, .confirm = "cluster", .example = "--confirm cluster"},
+    {"backup claim --borrowed", "TOPIC",
+     "copy the segments that a restored topic borrows from its source; TOPIC may be a pattern",
+     .action = &action_backup_take_over, .options = "no-wait", .example = "orders"},
+    {"backup claim --fork", "",
+     "let a copy of a cluster, or a reverted one, continue under a new key prefix. It reads the "
+     "existing objects, and never deletes them",
+     .action = &action_backup_fork, .confirm = "cluster", .example = "--dry-run"},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"backups", "backup describe", .position = 290},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_backup_claim,   &action_backup_fork,      &action_backup_purge,
@@ -8,5 +60,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_backups = {
     .name = "backups",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

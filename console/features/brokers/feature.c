@@ -1,5 +1,46 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
+
+static const struct command_noun nouns[] = {
+    {"broker", "maintenance and disks", .position = 40},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"cluster describe --links", "",
+     "show which nodes can connect to each other, and why others cannot", .view = &view_links,
+     .options = "filter", .position = 70},
+
+    {"broker list", "", "list the brokers", .view = &view_brokers, .position = 10},
+    {"broker list --dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
+    {"broker evacuate", "BROKER", "move leadership off a broker without moving data",
+     .action = &action_evacuate, .options = COMMAND_SAVE_OPTIONS " force", .example = "2",
+     .common = "move the leaders off a broker, for maintenance", .position = 90},
+    {"broker evacuate --no-maintenance", "BROKER [FOLLOWER]",
+     "move leadership off a broker that is still to be rebuilt if it fails. With FOLLOWER, give "
+     "only the partitions with that follower another preferred leader",
+     .action = &action_transfer_leaders, .options = COMMAND_SAVE_OPTIONS " force", .example = "3"},
+    {"broker return-leaders", "BROKER", "end a broker's evacuation, and move leadership back to it",
+     .action = &action_restore, .options = COMMAND_SAVE_OPTIONS, .example = "2", .position = 120},
+    {"broker drain", "BROKER", "move all replicas off a broker", .action = &action_drain,
+     .options = COMMAND_MOVE_OPTIONS " no-wait", .example = "4 --dry-run", .position = 160},
+    {"broker fill", "BROKER", "move replicas to a new broker until it has an even share",
+     .action = &action_spread, .options = COMMAND_MOVE_OPTIONS " no-wait", .example = "4 --dry-run",
+     .position = 180},
+    {"broker unregister", "BROKER", "remove the registration of a stopped broker",
+     .action = &action_unregister, .confirm = "BROKER", .example = "4 --confirm 4",
+     .position = 200},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"links", "cluster describe --links", .position = 70},
+    {"brokers", "broker list", .position = 90},
+    {"log-dirs", "broker list --dirs", .position = 100},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_drain,  &action_evacuate,         &action_return_leaders,
@@ -9,5 +50,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_brokers = {
     .name = "brokers",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

@@ -5,7 +5,6 @@
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/statistics.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/poller/session.h"
 #include "console/core/text/connector_secrets.h"

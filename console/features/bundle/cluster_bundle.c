@@ -16,10 +16,10 @@
 #include "common/secrets/read_file.h"
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/options.h"
 #include "console/core/text/connector_secrets.h"
 #include "console/features/bundle/bundle_parts.h"
+#include "console/features/bundle/commands.h"
 
 enum { FAILED = 1, INCOMPLETE = 3, MAX_CHILDREN = 6 };
 /* The time limits of one part and of starting the last one, in multiples of --timeout. */

@@ -6,6 +6,8 @@
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/change_journal/change_list.h"
+#include "console/features/changes/commands.h"
+#include "console/features/restart/commands.h"
 
 void change_commands_print_json(const struct view *v, FILE *to)
 {

@@ -1,5 +1,44 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/ui/commands.h"
+#include "console/core/views/view.h"
+#include "console/features/changes/commands.h"
+#include "console/features/kinds.h"
+#include "console/features/restart/commands.h"
+
+#define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
+
+static const struct command_noun nouns[] = {
+    {"change", "undo or continue changes", .position = 70},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"change list", "", "list the cluster changes made from this machine, newest first",
+     .run = change_commands_list, .prompt = action_dialog_list_changes,
+     .prompt_view = &view_changes, .access = COMMAND_LOCAL},
+    {"change describe", "ID|last", "show the objects of a change, with their old and new values",
+     .run = change_commands_describe, .prompt = action_dialog_describe_change,
+     .prompt_view = &view_change, .access = COMMAND_LOCAL, .example = "last"},
+    {"change undo", "ID|last",
+     "undo a change; exits with 1 if an object has changed again or cannot be restored",
+     .action = &action_undo, .options = "save-plan", .example = "last"},
+    {"change continue", "ID|last", "continue an interrupted change", .action = &action_resume,
+     .run = cluster_restart_resume, .prepare = cluster_restart_prepare,
+     .options = RESTART_OPTIONS " kafka-command", .example = "last"},
+    {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
+     .run = change_commands_forget, .prompt = action_dialog_forget, .access = COMMAND_LOCAL,
+     .example = "last"},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"changes", "change list", .position = 300},
+    {.name = nullptr},
+};
 
 const struct feature feature_changes = {
     .name = "changes",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
 };

@@ -1,5 +1,58 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
+
+static const struct command_noun nouns[] = {
+    {"connector", "Kafka Connect", .position = 120},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"connector list", "[TOPIC]",
+     "list the connectors with their state and lag, or those that write or read a topic",
+     .view = &view_connectors},
+    {"connector list --plugins", "", "list the connector classes, converters and transformations",
+     .view = &view_connector_plugins},
+    {"connector describe", "CONNECTOR",
+     "show a connector's tasks, topics, masked config and stack traces", .view = &view_connector,
+     .example = "archive"},
+    {"connector describe --offsets", "CONNECTOR", "list a connector's offsets",
+     .view = &view_connector_offsets, .example = "archive", .options = "filter"},
+    {"connector restart", "CONNECTOR... [failed|TASK]",
+     "restart connectors and their tasks, only what has failed, or one task. CONNECTOR may be a "
+     "pattern such as '*'",
+     .action = &action_connector_restart, .example = "'*' failed"},
+    {"connector pause", "CONNECTOR...", "suspend a connector's tasks",
+     .action = &action_connector_pause, .example = "archive"},
+    {"connector resume", "CONNECTOR...", "start a paused or stopped connector",
+     .action = &action_connector_resume, .example = "archive"},
+    {"connector stop", "CONNECTOR...",
+     "shut down a connector's tasks, so that its offsets can be changed",
+     .action = &action_connector_stop, .example = "archive"},
+    {"connector create", "CONNECTOR|@FILE [@FILE] [KEY=VALUE]...",
+     "create a connector from JSON, a properties file or arguments",
+     .action = &action_connector_create, .example = "@archive.json initial_state=STOPPED"},
+    {"connector alter", "CONNECTOR @FILE|KEY[=VALUE]...",
+     "change a connector's settings; KEY without a value removes it, and a file replaces them all",
+     .action = &action_connector_config, .example = "archive tasks.max=4"},
+    {"connector reset", "CONNECTOR @FILE|PARTITION=OFFSET...",
+     "reset a stopped connector's offsets; OFFSET is a number, earliest or latest for a sink, JSON "
+     "for a "
+     "source, or none",
+     .action = &action_connector_offsets, .example = "archive orders-0=42"},
+    {"connector reset --all", "CONNECTOR", "remove all offsets of a stopped connector",
+     .action = &action_connector_reset, .example = "archive"},
+    {"connector delete", "CONNECTOR", "delete a connector; its offsets remain",
+     .action = &action_connector_delete, .confirm = "CONNECTOR if its config has secrets",
+     .example = "archive"},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"connectors", "connector list", .position = 200},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_connector_config,   &action_connector_create, &action_connector_delete,
@@ -9,5 +62,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_connect = {
     .name = "connect",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

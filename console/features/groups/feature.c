@@ -1,5 +1,73 @@
+#include "console/core/app/options.h"
+#include "console/core/app/output/print_view_once.h"
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/ui/commands.h"
+#include "console/core/views/view.h"
+#include "console/features/groups/commands.h"
 #include "console/features/kinds.h"
+
+static const struct command_noun nouns[] = {
+    {"group", "lag and offsets", .position = 30},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"group list", "[TOPIC]", "list the groups with their lag", .view = &view_groups,
+     .prepare = once_prepare_group_list, .options = "details",
+     .common = "list the groups with their lag", .position = 10},
+    {"group describe", "GROUP", "show a group's members, offsets and lag", .view = &view_group,
+     .options = "filter", .example = "billing",
+     .common = "show a group's offsets, and why it lags"},
+    {"group describe --members", "GROUP", "list a group's members with their partitions or tasks",
+     .view = &view_group_members, .options = "filter", .example = "billing"},
+    {"group describe --tasks", "GROUP", "list the active and standby tasks of a streams group",
+     .view = &view_group_tasks, .example = "word-count", .options = "filter"},
+    {"group describe --topology", "GROUP", "show the source and internal topics of a streams group",
+     .view = &view_group_topology, .example = "word-count"},
+    {"group reset", "GROUP TO [TOPIC[-PARTITION]]",
+     "reset a group's committed offsets, or a share group's start offsets. TO is earliest, latest, "
+     "an offset, a shift (+N or -N), a "
+     "time such as 14:30 or 2h (ago), current (latest where there is no commit), @FILE to read "
+     "offsets from a CSV file, or none to delete the offsets. With a topic, the reset covers all "
+     "its partitions, or those in TOPIC:0,1,2, and the group may be new. GROUP may be a pattern "
+     "such as '*'",
+     .action = &action_reset_matching, .file_action = &action_reset_file,
+     .file_help = "FILE has the lines group,topic,partition,offset, and all its groups are reset",
+     .file_synopsis = "@FILE", .options = COMMAND_SAVE_OPTIONS, .formats = "csv",
+     .prepare = options_require_dry_run_for_csv, .example = "billing 2h orders",
+     .common = "move a group's offsets", .position = 80},
+    {"group reset --create-share", "NAME TO TOPIC[-PARTITION]",
+     "create a share group that starts at TO, which is as in `group reset`",
+     .action = &action_create_share_group, .example = "workers earliest jobs"},
+    {"group skip", "GROUP TOPIC-PARTITION OFFSET [DEAD_LETTER_TOPIC]",
+     "get a group past a bad record: copy the records from its committed offset through OFFSET to "
+     "a dead-letter topic, and commit the next offset when the group has no members. It waits for "
+     "that for 2 minutes, or for --timeout",
+     .action = &action_group_skip, .prepare = options_merge_dead_letter, .options = "dead-letter",
+     .confirm = "GROUP, or access if the copies have more readers",
+     .example = "billing orders:2 798 --confirm billing"},
+    {"group delete", "GROUP", "delete an empty group and its offsets",
+     .action = &action_group_delete, .options = "filter", .confirm = "GROUP",
+     .example = "billing --confirm billing", .position = 120},
+    {"group remove-member", "GROUP MEMBER|all",
+     "remove a member without waiting for its session to expire; MEMBER is a member id or an "
+     "instance id",
+     .action = &action_group_remove_member, .confirm = "GROUP for all",
+     .example = "billing billing-3"},
+    {"group mute", "GROUP", "stop reporting the problems of a retired group on this machine",
+     .run = mute_group_run, .prompt = prompt_commands_mute, .example = "billing"},
+    {"group mute --off", "GROUP", "the same as group unmute", .run = mute_group_run_unmute,
+     .prompt = prompt_commands_unmute, .example = "billing"},
+    {"group unmute", "GROUP", "report a muted group's problems again", .run = mute_group_run_unmute,
+     .prompt = prompt_commands_unmute, .example = "billing"},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"groups", "group list", .position = 170},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_group_delete, &action_group_remove_member, &action_group_skip,
@@ -8,5 +76,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_groups = {
     .name = "groups",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

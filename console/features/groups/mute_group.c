@@ -1,4 +1,4 @@
-#include "console/core/app/commands.h"
+#include "console/features/groups/commands.h"
 
 #include "console/base/json_strings.h"
 #include "console/core/app/output/print_view_once.h"

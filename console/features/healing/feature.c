@@ -1,5 +1,42 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
+
+#define GOAL_SYNOPSIS "rebuild|drain|fill|rack|disk|grow|rebalance [BROKER]"
+
+static const struct command_noun nouns[] = {
+    {"healing", "automatic replica moves", .position = 160},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"broker evacuate --mark-only", "BROKER",
+     "only begin the maintenance; the controller moves the leaders unless a node runs Apache Kafka",
+     .action = &action_begin_maintenance, .example = "2", .position = 110},
+    {"broker return-leaders --mark-only", "BROKER",
+     "only end the maintenance; the controller returns the leaders that it has moved",
+     .action = &action_end_maintenance, .example = "2", .position = 130},
+
+    {"healing describe", "",
+     "show what the cluster is moving and why, what is blocked, and its recent decisions",
+     .view = &view_healing},
+    {"healing accept", GOAL_SYNOPSIS, "start a proposal, or a rebuild before its delay has passed",
+     .action = &action_healing_accept, .options = "throttle", .example = "rebuild 4"},
+    {"healing cancel", GOAL_SYNOPSIS,
+     "cancel the remaining moves; a drained broker may then receive replicas again",
+     .action = &action_healing_cancel, .example = "drain 4"},
+    {"healing pause", "", "let the running moves finish, and start no others",
+     .action = &action_healing_pause},
+    {"healing pause --off", "", "the same as healing resume", .action = &action_healing_resume},
+    {"healing resume", "", "end a pause", .action = &action_healing_resume},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"self-healing", "healing describe", .position = 280},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_begin_maintenance,
@@ -13,5 +50,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_healing = {
     .name = "healing",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

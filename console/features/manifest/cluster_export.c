@@ -8,11 +8,11 @@
 #include "common/wire/messages/metadata.h"
 #include "console/base/json_strings.h"
 #include "console/core/app/action_runner.h"
-#include "console/core/app/commands.h"
 #include "console/core/engine/admin_request.h"
 #include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/security.h"
+#include "console/features/manifest/commands.h"
 #include "console/features/manifest/export.h"
 #include "console/features/manifest/manifest.h"
 

@@ -1,5 +1,23 @@
+#include "console/core/app/options.h"
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
 #include "console/features/manifest/apply.h"
+#include "console/features/manifest/commands.h"
+
+static const struct command commands[] = {
+    {"cluster export", "",
+     "print the topics, their settings, ACLs, quotas and policies as YAML; exits with 3 if "
+     "something "
+     "could not be read",
+     .run = cluster_export_run, .options = "prefix only", .example = "--prefix shop.",
+     .position = 210},
+    {"cluster apply", "FILE",
+     "make the cluster match a file in the format of cluster export; --dry-run exits with 0 (no "
+     "difference) or 4 (drift)",
+     .action = &action_apply, .prepare = options_merge_prune, .options = "prune prefix throttle",
+     .confirm = "cluster for destructive changes", .example = "topics.yaml --dry-run"},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_apply,
@@ -8,5 +26,6 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_manifest = {
     .name = "manifest",
+    .grammar = &(const struct feature_grammar){.commands = commands},
     .actions = actions,
 };

@@ -1,8 +1,8 @@
 #include <unistd.h>
 
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/options.h"
+#include "console/features/migration/commands.h"
 #include "console/features/migration/survey.h"
 
 enum { INDENT = 11, COLUMNS = 80, OBJECTS_SHOWN = 8 };

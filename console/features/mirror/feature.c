@@ -1,5 +1,37 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
+#include "console/features/mirror/commands.h"
+
+static const struct command_noun nouns[] = {
+    {"mirror", "copies of other clusters", .position = 150},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"mirror list", "[PATTERN]", "list the mirror topics, with their source, state and lag",
+     .view = &view_topics, .section = &section_mirrors},
+    {"mirror run", "[TOPIC]...",
+     "copy topics from any Kafka cluster to this one, with their offsets, settings and groups' "
+     "offsets, and follow them until it is stopped. TOPIC may be a pattern; the default is all",
+     .run = mirror_run_run, .prepare = mirror_command_prepare, .access = COMMAND_WRITES,
+     .options = "source source-config exclude throttle replication-factor config dry-run confirm",
+     .example = "--source old-kafka:9092 'shop.*'"},
+    {"mirror promote", "TOPIC...",
+     "switch to this cluster as planned: check that the source is no longer used, copy its last "
+     "records and offsets, and make the mirror topics writable",
+     .run = mirror_promote_run, .prepare = mirror_command_prepare, .access = COMMAND_WRITES,
+     .options = "source source-config exclude dry-run confirm",
+     .confirm = "TOPIC, or cluster for several",
+     .example = "--source old-kafka:9092 'shop.*' --dry-run"},
+    {"mirror failover", "TOPIC...",
+     "make mirror topics writable at once, without their source, and print the offsets from which "
+     "records may be missing. TOPIC may be a pattern such as '*'",
+     .action = &action_mirror_failover, .confirm = "TOPIC, or cluster for several",
+     .example = "'*' --dry-run"},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_mirror_failover,
@@ -9,5 +41,6 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_mirror = {
     .name = "mirror",
+    .grammar = &(const struct feature_grammar){.nouns = nouns, .commands = commands},
     .actions = actions,
 };

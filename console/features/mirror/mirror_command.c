@@ -6,7 +6,8 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
-#include "console/core/app/commands.h"
+#include "console/features/mirror/commands.h"
+#include "console/features/records/commands.h"
 #include "console/features/settings/config_list.h"
 
 enum { WAIT_MS = 100, DEFAULT_FIRST_COPY_RATE = 100000000 };

@@ -2,7 +2,7 @@
 #include "common/base/quantity.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
-#include "console/core/app/commands.h"
+#include "console/features/mirror/commands.h"
 #include "console/features/mirror/mirror_command.h"
 
 enum { CHECK_INTERVAL_MS = 1000 };

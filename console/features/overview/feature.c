@@ -1,5 +1,53 @@
+#include "console/core/app/commands.h"
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
+#include "console/features/overview/commands.h"
+
+static const struct command_noun nouns[] = {
+    {"cluster", "health and balance", .position = 10},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"cluster check", "",
+     "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
+     .run = health_check_run, .prepare = health_check_prepare_cluster, .is_check = true,
+     .options = "wait applications", .example = "--wait --timeout 5m",
+     .common = "print the cluster's health, and the causes of its problems", .position = 10},
+    {"cluster describe", "", "show the cluster's health and totals", .view = &view_overview,
+     .position = 30},
+    {"cluster describe --events", "", "list what the nodes have recorded, grouped into incidents",
+     .view = &view_events, .prompt = prompt_options_events,
+     .options = "filter from to broker topic group user", .example = "--from 12h", .position = 50},
+    {"cluster describe --id", "", "print only the cluster's id",
+     .run = metadata_listings_cluster_id, .position = 100},
+
+    {"topic list --names", "", "print only the names, which takes a single request",
+     .run = metadata_listings_topic_names, .options = "filter", .formats = "csv", .position = 30},
+
+    {"group check", "GROUP",
+     "test whether a group is keeping up; exits with 0 (yes), 1 (no) or 3 (unknown)",
+     .run = health_check_run, .prepare = health_check_prepare_group, .is_check = true,
+     .options = "wait", .example = "billing", .position = 70},
+
+    {"broker list --apis", "", "list the versions of the APIs that each broker supports",
+     .run = metadata_listings_apis, .options = "filter", .formats = "csv", .position = 30},
+    {"broker check", "BROKER",
+     "test whether a broker is safe to restart; exits with 0 (yes), 2 (no) or 3 (unknown)",
+     .run = health_check_run, .prepare = health_check_prepare_broker, .is_check = true,
+     .options = "wait", .example = "2 --wait --timeout 5m", .position = 80},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"overview", "cluster describe", .position = 10},
+    {"events", "cluster describe --events", .position = 40},
+    {.name = nullptr},
+};
 
 const struct feature feature_overview = {
     .name = "overview",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
 };

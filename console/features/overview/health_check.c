@@ -1,6 +1,5 @@
 #include "console/base/advice.h"
 #include "console/base/clock.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/output/print_action.h"
 #include "console/core/app/output/print_view_once.h"
@@ -20,6 +19,7 @@
 #include "console/core/snapshot/links.h"
 #include "console/core/text/causes.h"
 #include "console/core/text/harms.h"
+#include "console/features/overview/commands.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */

@@ -7,10 +7,10 @@
 #include "common/wire/messages/metadata.h"
 #include "console/base/json_strings.h"
 #include "console/client/admin_client.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/poller/session.h"
 #include "console/core/views/view.h"
+#include "console/features/overview/commands.h"
 
 enum { FAILED = 1, USAGE = 2, UNREACHABLE = 3, RETRY_MS = 100, ENDPOINT_CONTROLLERS = 2 };
 

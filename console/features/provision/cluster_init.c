@@ -8,12 +8,12 @@
 #include "common/base/runbooks.h"
 #include "console/base/advice.h"
 #include "console/core/app/action_runner.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/options.h"
 #include "console/features/provision/backup_url.h"
 #include "console/features/provision/cluster_dir.h"
 #include "console/features/provision/cluster_rollout.h"
 #include "console/features/provision/cluster_rotation.h"
+#include "console/features/provision/commands.h"
 #include "console/features/provision/helm_release.h"
 #include "console/features/restart/restart_command.h"
 

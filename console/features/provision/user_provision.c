@@ -21,11 +21,11 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/security.h"
 #include "console/features/kinds.h"
+#include "console/features/provision/commands.h"
 #include "console/features/provision/random_text.h"
 
 enum { NAME_MAX_BYTES = 100, LOGIN_ATTEMPTS = 20, LOGIN_RETRY_MS = 250 };

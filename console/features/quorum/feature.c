@@ -1,5 +1,29 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
+
+static const struct command_noun nouns[] = {
+    {"quorum", "the controllers", .position = 170},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"broker unregister --controller", "NODE",
+     "remove the registration of a stopped controller, which would block feature upgrades",
+     .action = &action_unregister_controller, .confirm = "NODE", .example = "4 --confirm 4",
+     .position = 210},
+
+    {"quorum describe", "", "show the voters and observers of the metadata quorum",
+     .view = &view_quorum},
+    {"quorum add-voter", "NODE NAME://HOST:PORT",
+     "make a running observer a voter; give its controller listeners, separated by commas",
+     .action = &action_quorum_voter, .example = "4 CONTROLLER://host4:9093"},
+    {"quorum remove-voter", "NODE", "remove a voter from the quorum",
+     .action = &action_quorum_voter, .options = "allow-two-voters", .confirm = "NODE",
+     .example = "4 --confirm 4"},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_quorum_voter,
@@ -9,5 +33,6 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_quorum = {
     .name = "quorum",
+    .grammar = &(const struct feature_grammar){.nouns = nouns, .commands = commands},
     .actions = actions,
 };

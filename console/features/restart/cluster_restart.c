@@ -18,6 +18,7 @@
 #include "console/core/health/voters.h"
 #include "console/core/prediction/outage.h"
 #include "console/features/restart/abandoned_outage.h"
+#include "console/features/restart/commands.h"
 #include "console/features/restart/end_outage.h"
 #include "console/features/restart/restart_command.h"
 #include "console/features/restart/restart_entry.h"

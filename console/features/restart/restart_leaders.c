@@ -29,7 +29,7 @@ static enum attempt attempt_move(struct restart_run *run, const struct options *
     struct action_spec spec = {0};
     struct err_text text;
     patient.timeout_ms = MAX(o->timeout_ms, MIN_TIMEOUT_MS);
-    if (action_parse(&spec, command_named(&command_table, move->command)->action, &move->argument,
+    if (action_parse(&spec, command_named(command_table(), move->command)->action, &move->argument,
                      1, clock_ms(), run->journal, &text) != ERR_NONE) {
         text_add(why, "%s", text.text);
         return ATTEMPT_FINAL;

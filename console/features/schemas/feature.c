@@ -1,5 +1,42 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
+#include "console/features/schemas/registry_session.h"
+
+#define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."
+
+static const struct command_noun nouns[] = {
+    {"schema", "the schema registry", .position = 110},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"schema list", "[TOPIC]", "list the registry's subjects, or those named after a topic",
+     .view = &view_subjects, .run = registry_session_run, .example = "orders"},
+    {"schema describe", "SUBJECT", "list a subject's versions and references",
+     .view = &view_subjects, .run = registry_session_run, .example = "orders-value"},
+    {"schema describe --text", "SUBJECT [VERSION]", "print a schema, by default the latest",
+     .view = &view_schema, .formats = "raw", .run = registry_session_run,
+     .example = "orders-value 2"},
+    {"schema describe --diff", "SUBJECT [OLD [NEW]]",
+     "compare two versions, by default the last two", .view = &view_schema,
+     .run = registry_session_run, .example = "orders-value 1 3"},
+    {"schema create", SCHEMA_SYNOPSIS, "register a schema as the subject's next version",
+     .action = &action_schema_register, .example = "orders-value order.proto money.proto=money:1"},
+    {"schema check", SCHEMA_SYNOPSIS,
+     "test a schema, with its references; exits with 0 (compatible), 1 (not) or 3 (unknown)",
+     .view = &view_schema, .run = registry_session_run, .example = "orders-value order.avsc"},
+    {"schema alter", "SUBJECT LEVEL",
+     "set a subject's compatibility level, such as BACKWARD or FULL_TRANSITIVE; global removes it",
+     .action = &action_schema_level, .example = "orders-value FULL"},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"schemas", "schema list", .position = 220},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_schema_level,
@@ -9,5 +46,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_schemas = {
     .name = "schemas",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

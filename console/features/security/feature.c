@@ -1,5 +1,108 @@
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
+#include "console/features/security/commands.h"
+
+static const struct command_noun nouns[] = {
+    {"user", "credentials", .position = 80}, {"acl", "access rights"},
+    {"quota", "limits for clients"},         {"policy", "rules for topics", .position = 180},
+    {"token", "delegation tokens"},          {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"cluster describe --certificates", "",
+     "list the brokers' TLS certificates and when they expire", .view = &view_expiry,
+     .section = &section_certificates, .options = "filter", .position = 80},
+
+    {"user list", "", "list the users that have SCRAM credentials, ACLs or quotas",
+     .view = &view_users, .position = 10},
+    {"user create", "NAME [scram-sha-256|scram-sha-512] [iterations=N]",
+     "create SCRAM credentials, by default for both mechanisms; the password is asked for, or read "
+     "from standard input",
+     .action = &action_user_create, .options = "new-password-file", .example = "alice",
+     .position = 30},
+    {"user alter", "USER [scram-sha-256|scram-sha-512] [iterations=N]",
+     "change the password of a user's SCRAM credentials", .action = &action_user_set_password,
+     .options = "new-password-file", .example = "alice --new-password-file alice.txt",
+     .position = 50},
+    {"user delete", "USER [scram-sha-256|scram-sha-512]", "delete a user's SCRAM credentials",
+     .action = &action_user_delete, .confirm = "USER", .example = "alice --confirm alice"},
+    {"user block", "USER",
+     "close a user's connections on all nodes, and refuse its passwords, tokens and certificates",
+     .action = &action_user_block, .example = "alice"},
+    {"user block --off", "USER", "the same as user unblock", .action = &action_user_unblock,
+     .example = "alice"},
+    {"user unblock", "USER", "let a blocked user log in again", .action = &action_user_unblock,
+     .example = "alice"},
+
+    {"acl list", "[USER] [RESOURCE]... [member-of=GROUP]...",
+     "list all ACLs, or those that apply to a user or resource", .view = &view_acls,
+     .example = "topic:orders"},
+    {"acl create", "USER OPERATIONS [RESOURCE]... [host=ADDRESS]...",
+     "allow access. OPERATIONS is producer, consumer or a list such as read,describe. RESOURCE is "
+     "cluster, topic:NAME, group:NAME or transactional-id:NAME; a final * makes NAME a prefix. "
+     "role=viewer or role=operator replaces both. USER can be Group:NAME, a group in OAuth tokens",
+     .action = &action_acl_allow, .example = "alice consumer topic:orders 'group:billing-*'"},
+    {"acl create --deny", "USER OPERATIONS RESOURCE... [host=ADDRESS]...",
+     "forbid access, whatever other ACLs allow", .action = &action_acl_deny,
+     .confirm = "cluster if you could be locked out",
+     .example = "alice write topic:orders host=10.9.0.0/16"},
+    {"acl delete", "USER [OPERATIONS] [RESOURCE]... [host=ADDRESS] [allow|deny]",
+     "delete a user's ACLs; an omitted argument matches everything", .action = &action_acl_delete,
+     .confirm = "cluster if you could be locked out", .example = "alice topic:orders --dry-run"},
+    {"acl check", "USER OPERATION RESOURCE [host=ADDRESS] [member-of=GROUP]...",
+     "name the ACL that decides a request; in a shell, exits with 1 if the ACLs do not allow it",
+     .view = &view_acls, .example = "alice read topic:orders"},
+
+    {"quota list", "[ENTITY]...", "list all quotas, or those of an entity and their defaults",
+     .view = &view_limits, .section = &section_quotas, .example = "user=alice"},
+    {"quota alter", "ENTITY QUOTA=LIMIT...",
+     "create or change limits for clients, per second and broker. ENTITY is user=NAME, client=ID, "
+     "both, or ip=ADDRESS; * "
+     "is the default. QUOTA is produce or fetch (10MB), request (50%), mutations or connections",
+     .action = &action_quota_set, .example = "user=alice produce=10MB request=50%"},
+    {"quota delete", "ENTITY [QUOTA]...", "delete all quotas of an entity, or the named ones",
+     .action = &action_quota_delete, .example = "user=alice produce"},
+
+    {"policy list", "[PREFIX]", "list the rules for topics, and each tenant's use of its totals",
+     .view = &view_limits, .section = &section_policies, .example = "team-a."},
+    {"policy alter", "PREFIX RULE=VALUE...",
+     "create or change the rules for the topics whose names start with PREFIX. RULE is partitions, "
+     "replication.factor or "
+     "a topic config (MIN..MAX, A,B or not:A,B), name (a pattern), manual.assignment (false), "
+     "total.topics, total.partitions or total.retention.bytes. With exception=true, the rules "
+     "replace those of shorter prefixes",
+     .action = &action_policy_set, .example = "team-a. retention.ms=1h..7d total.partitions=500"},
+    {"policy delete", "PREFIX [RULE]...", "delete all rules of a prefix, or the named ones",
+     .action = &action_policy_delete, .example = "team-a. retention.ms"},
+
+    {"token list", "", "list the delegation tokens that you may see, without their passwords",
+     .view = &view_expiry, .section = &section_tokens},
+    {"token create", "[owner=NAME] [renewer=NAME]... [lifetime=DURATION]",
+     "create a delegation token, by default for yourself and with the cluster's longest lifetime",
+     .action = &action_token_create, .example = "renewer=scheduler lifetime=3d"},
+    {"token export", "TOKEN_ID",
+     "print the client properties that log in with a token, including its password",
+     .run = token_export_run, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw"},
+    {"token renew", "TOKEN_ID [DURATION]",
+     "make a token expire DURATION from now, by default after the cluster's longest period",
+     .action = &action_token_renew, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw 12h"},
+    {"token delete", "TOKEN_ID",
+     "expire a token now; sessions that have used it continue until its former expiry",
+     .action = &action_token_expire, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw"},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"certificates", "cluster describe --certificates", .position = 50},
+    {"users", "user list", .position = 230},
+    {"acls", "acl list", .position = 240},
+    {"quotas", "quota list", .position = 250},
+    {"policies", "policy list", .position = 260},
+    {"tokens", "token list", .position = 270},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_security,
@@ -13,5 +116,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_security = {
     .name = "security",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

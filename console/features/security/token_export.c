@@ -2,10 +2,10 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_delegation_token.h"
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/options.h"
 #include "console/core/poller/responses/tokens.h"
 #include "console/core/poller/session.h"
+#include "console/features/security/commands.h"
 
 /* The characters of Kafka's token ids, which need no quoting in a JAAS value. */
 #define ID_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"

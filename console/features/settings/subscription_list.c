@@ -3,10 +3,10 @@
 #include "common/wire/messages/list_config_resources.h"
 #include "console/base/config_value.h"
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/poller/session.h"
 #include "console/core/views/view.h"
+#include "console/features/settings/commands.h"
 
 enum { REFUSED = 1, USAGE = 2, UNREACHABLE = 3 };
 

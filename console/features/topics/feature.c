@@ -1,6 +1,58 @@
+#include "console/core/app/options.h"
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
 #include "console/features/kinds.h"
 #include "console/features/topics/bulk_delete.h"
+
+static const struct command_noun nouns[] = {
+    {"topic", "topics and their records", .position = 20},
+    {.name = nullptr},
+};
+
+static const struct command commands[] = {
+    {"topic list", "[PATTERN]", "list the topics", .view = &view_topics,
+     .common = "list the topics", .position = 10},
+    {"topic create", "NAME [PARTITIONS [REPLICAS]] [KEY=VALUE]...",
+     "create a topic; omitted values are the cluster's defaults", .action = &action_topic_create,
+     .prepare = options_merge_new_topic, .options = "partitions replication-factor config",
+     .example = "orders 6 3 retention.ms=7d", .position = 100},
+    {"topic alter --partitions", "TOPIC TOTAL", "increase a topic's partition count to TOTAL",
+     .action = &action_topic_grow, .confirm = "TOPIC",
+     .example = "orders --partitions 12 --confirm orders", .option_has_value = true,
+     .position = 120},
+    {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
+     .options = "filter", .confirm = "TOPIC", .example = "orders --confirm orders",
+     .position = 140},
+    {"topic truncate", "TOPIC[-PARTITION] [TO]",
+     "delete the records before TO, which is an offset, a time such as 14:30 or 7d (ago), or by "
+     "default latest",
+     .action = &action_topic_truncate, .file_action = &action_topic_truncate,
+     .file_help = "FILE lists offsets, as for kafka-delete-records.sh", .file_synopsis = "@FILE",
+     .options = "save-plan", .confirm = "TOPIC, or cluster for several",
+     .example = "orders 7d --confirm orders", .position = 170},
+    {"topic undelete", "HELD-TOPIC...",
+     "bring back held topics with their settings and group offsets; give a name, a topic id or a "
+     "pattern such as 'app-*'",
+     .action = &action_topic_undelete, .options = "as replace allow-loss",
+     .confirm = "NAME with --replace, cluster to replace several, or access if --as adds readers",
+     .example = "orders"},
+    {"topic undelete --strays", "NAME...",
+     "after the loss of all metadata, recreate topics and group offsets from the brokers' strays; "
+     "NAME may be a topic id or a pattern",
+     .action = &action_topic_adopt, .options = "allow-loss no-groups", .example = "'*' --dry-run"},
+    {"topic purge", "NAME",
+     "erase all deleted topics of this name and their restore points, and wait for every broker; "
+     "NAME may be the id of one",
+     .action = &action_topic_purge, .options = "unheld", .confirm = "NAME",
+     .example = "orders --confirm orders"},
+    {.name = nullptr},
+};
+
+static const struct command_alias aliases[] = {
+    {"topics", "topic list", .position = 110},
+    {.name = nullptr},
+};
 
 static const struct action_ops *const actions[] = {
     &action_topic_adopt,    &action_topic_create,
@@ -12,5 +64,7 @@ static const struct action_ops *const actions[] = {
 
 const struct feature feature_topics = {
     .name = "topics",
+    .grammar =
+        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
 };

@@ -1,5 +1,20 @@
+#include "console/core/app/commands.h"
 #include "console/core/feature.h"
+#include "console/core/text/command.h"
+#include "console/core/views/view.h"
+#include "console/features/what_if/commands.h"
+
+static const struct command commands[] = {
+    {"cluster what-if", "",
+     "show what the failure of a rack or of some nodes would affect, and the moves that would "
+     "prevent it; exits with 0 (nothing), 2 (something) or 3 (unknown)",
+     .run = what_if_run, .prompt = prompt_options_what_if, .prompt_view = &view_what_if,
+     .prepare = what_if_prepare, .is_check = true, .options = "rack broker commands",
+     .example = "--rack eu-west-1a", .position = 200},
+    {.name = nullptr},
+};
 
 const struct feature feature_what_if = {
     .name = "what_if",
+    .grammar = &(const struct feature_grammar){.commands = commands},
 };

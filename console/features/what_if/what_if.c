@@ -1,6 +1,5 @@
 #include "console/base/advice.h"
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/print_action.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/change_journal/change_file.h"
@@ -8,6 +7,7 @@
 #include "console/core/health/voters.h"
 #include "console/core/prediction/outage_report.h"
 #include "console/core/text/outage_text.h"
+#include "console/features/what_if/commands.h"
 
 enum { MAX_ROWS = 20 }; /* In each list of the table format. */
 

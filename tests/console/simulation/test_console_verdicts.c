@@ -13,11 +13,11 @@
 #include <sys/param.h>
 #include <cmocka.h>
 
-#include "console/core/app/commands.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/text/causes.h"
+#include "console/features/overview/commands.h"
 #include "tests/console/simulation/environment.h"
 #include "tests/support/test_main.h"
 

@@ -17,7 +17,7 @@ enum err parse_command(struct action_spec *spec, const char *line, int64_t now_m
     for (char *w = strtok_r(copy, " ", &rest); w != NULL; w = strtok_r(NULL, " ", &rest)) {
         words[count++] = w;
     }
-    if (!command_resolve(&command_table, words, count, &call) || call.command->action == NULL ||
+    if (!command_resolve(command_table(), words, count, &call) || call.command->action == NULL ||
         !command_check_count(call.command, call.count, why)) {
         return ERR_INVALID;
     }

@@ -85,7 +85,7 @@ int start(void **state)
 {
     (void)state;
     model = fixture_model();
-    ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
+    ui_init(&ui, command_table(), "127.0.0.1:9092", 2000);
     mismatches = 0;
     return 0;
 }

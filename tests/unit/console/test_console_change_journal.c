@@ -279,7 +279,7 @@ static void test_resume_prompt_waits_for_typing(void **state)
     (void)state;
     interrupt_evacuation();
     const struct model *m = bulk_snapshot(&cluster);
-    ui_init(&ui, &command_table, "", 2000);
+    ui_init(&ui, command_table(), "", 2000);
     ui.journal = journal;
     ui_key(&ui, ':', 24);
     ui_show(&ui, m);

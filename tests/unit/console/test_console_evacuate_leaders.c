@@ -546,7 +546,7 @@ static void test_quit_warns_about_running_action(void **state)
     struct ui ui;
     struct action_spec spec;
     (void)state;
-    ui_init(&ui, &command_table, "", 2000);
+    ui_init(&ui, command_table(), "", 2000);
     bulk_init(&cluster, 180);
     spec = spec_of(&action_evacuate, "1");
     bulk_confirm(&cluster, &ui.action, &spec);

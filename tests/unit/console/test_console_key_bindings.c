@@ -29,7 +29,7 @@ static int start(void **state)
 {
     (void)state;
     model = fixture_model();
-    ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
+    ui_init(&ui, command_table(), "127.0.0.1:9092", 2000);
     return 0;
 }
 
@@ -314,7 +314,7 @@ static void test_the_help_has_every_key_and_command(void **state)
         for (int i = 0; i < count; i++) {
             assert_true(help_lists(&bindings[i]));
         }
-        for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+        for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
             assert_int_equal(help_lists(c), command_is_available(c, COMMAND_AT_PROMPT) &&
                                                 command_form_option(c) == NULL);
         }

@@ -165,7 +165,7 @@ static void open_view(enum view_id id, const struct view_section *section, enum 
     object_limit_target(&(struct object){kind, name, .number = 1}, &to);
     to.group = ops->rows == OBJECT_RECORD ? "workers" : to.group;
     ui_free(&ui);
-    ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
+    ui_init(&ui, command_table(), "127.0.0.1:9092", 2000);
     ui.journal = journal;
     show_busy_cluster();
     view_stack_push(&ui, &to);
@@ -191,7 +191,7 @@ static const struct command *resolve(const char *line)
     struct command_words w;
     struct command_call call;
     command_split(line, &w);
-    assert_true(command_resolve(&command_table, w.words, w.count, &call));
+    assert_true(command_resolve(command_table(), w.words, w.count, &call));
     return call.command;
 }
 
@@ -249,13 +249,13 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
         has_stopped_broker = str_equal(a->label, "unregister");
         missing += !reach(a);
         if (a->line != NULL) {
-            is_reached[resolve(a->line) - command_table.commands] = true;
+            is_reached[resolve(a->line) - command_table()->commands] = true;
         }
     }
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         /* A menu has the verb that does the same as --off. */
         if (c->action != NULL && !ends_with(c->name, " --off") &&
-            !is_reached[c - command_table.commands]) {
+            !is_reached[c - command_table()->commands]) {
             print_error("%s has no row in row_actions.c\n", c->name);
             missing++;
         }

@@ -150,10 +150,10 @@ static void test_help_fits_the_screen(void **state)
     (void)state;
     assert_in_range(count_help_lines(""), 1, 23);
     count_help_lines("options");
-    for (const struct command_noun *n = command_table.nouns; n->name != NULL; n++) {
+    for (const struct command_noun *n = command_table()->nouns; n->name != NULL; n++) {
         count_help_lines(n->name);
     }
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         if (command_is_available(c, COMMAND_IN_SHELL)) {
             count_help_lines(c->name);
         }
@@ -163,11 +163,11 @@ static void test_help_fits_the_screen(void **state)
 static void test_every_row_is_well_formed(void **state)
 {
     (void)state;
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         char line[200];
-        assert_ptr_equal(command_named(&command_table, c->name), c);
+        assert_ptr_equal(command_named(command_table(), c->name), c);
         snprintf(line, sizeof line, "%.*s", (int)strcspn(c->name, " "), c->name);
-        assert_int_equal(command_noun_named(&command_table, line) != NULL,
+        assert_int_equal(command_noun_named(command_table(), line) != NULL,
                          strchr(c->name, ' ') != NULL && strchr(c->name, ' ')[1] != '-');
         if (c->example != NULL) {
             int size = c->option_has_value ? (int)(command_form_option(c) - c->name) - 1 : 100;
@@ -196,7 +196,7 @@ static void test_each_verb_is_defined_once(UNUSED void **state)
     char *end = verbs != NULL ? strstr(verbs, "\n\n") : NULL;
     ASSERT(end != NULL);
     *end = '\0';
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         const char *verb = strchr(c->name, ' ');
         if (verb == NULL || command_form_option(c) != NULL) {
             continue;
@@ -216,7 +216,7 @@ static void test_each_verb_is_defined_once(UNUSED void **state)
 static void test_a_form_follows_its_command(UNUSED void **state)
 {
     const struct command *base = NULL;
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         const char *option = command_form_option(c);
         base = option == NULL ? c : base;
         if (option != NULL) {
@@ -279,7 +279,7 @@ static void test_off_is_the_same_as_the_opposite_verb(UNUSED void **state)
 
 static void test_a_partition_is_one_argument(UNUSED void **state)
 {
-    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         assert_false(command_list_contains(c->synopsis, "PARTITION"));
         assert_false(command_list_contains(c->synopsis, "[PARTITION]"));
         if (c->action == NULL || !starts_with(c->synopsis + (c->synopsis[0] == '['), "TOPIC") ||
@@ -304,11 +304,11 @@ static void test_a_partition_is_one_argument(UNUSED void **state)
 static void test_every_alias_runs_its_command(void **state)
 {
     (void)state;
-    for (const struct command_alias *a = command_table.aliases; a->name != NULL; a++) {
-        const struct command *c = command_named(&command_table, a->command);
+    for (const struct command_alias *a = command_table()->aliases; a->name != NULL; a++) {
+        const struct command *c = command_named(command_table(), a->command);
         char line[200];
         assert_non_null(c);
-        assert_null(command_noun_named(&command_table, a->name));
+        assert_null(command_noun_named(command_table(), a->name));
         if (!command_is_available(c, COMMAND_IN_SHELL)) {
             continue;
         }

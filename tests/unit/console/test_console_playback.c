@@ -47,7 +47,7 @@ static int start(void **state)
     }
     recorder_free(r);
     const struct model *now = make_snapshot(RECORDED);
-    ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
+    ui_init(&ui, command_table(), "127.0.0.1:9092", 2000);
     ui_show(&ui, now);
     ui.now_ms = now->taken_ms;
     model_unref(now);

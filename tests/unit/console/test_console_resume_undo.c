@@ -181,12 +181,12 @@ static void test_obsolete_evacuation_is_ignored(void **state)
     (void)state;
     evacuate();
     run();
-    ui_init(&ui, &command_table, "", 2000);
+    ui_init(&ui, command_table(), "", 2000);
     type_keys(&ui, "2areturn\n");
     assert_string_equal(ui.action.plan.title, "Undo: Evacuate the leaders of broker 1");
     ui_free(&ui);
     bulk_init(&cluster, 9);
-    ui_init(&ui, &command_table, "", 2000);
+    ui_init(&ui, command_table(), "", 2000);
     type_keys(&ui, "2aevacuate\n");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     assert_ptr_equal(ui.action.spec.ops, &action_evacuate);

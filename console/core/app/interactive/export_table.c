@@ -4,10 +4,10 @@
 #include <unistd.h>
 
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/csv_output.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/output/listing_gaps.h"
+#include "console/features/changes/commands.h"
 #include "console/features/records/commands/record_output.h"
 #include "console/features/schemas/registry_session.h"
 

@@ -12,7 +12,6 @@
 #include "console/base/time_format.h"
 #include "console/client/admin_client.h"
 #include "console/core/app/command_table.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/interactive/export_table.h"
 #include "console/core/app/interactive/multi_cluster_monitor.h"
 #include "console/core/app/interactive/recording_playback.h"
@@ -24,6 +23,7 @@
 #include "console/core/poller/session.h"
 #include "console/core/recording/recording.h"
 #include "console/core/ui/commands.h"
+#include "console/features/groups/commands.h"
 #include "console/features/records/screens/record_editor.h"
 #include "console/features/records/screens/record_session.h"
 
@@ -524,7 +524,7 @@ static void load_context_names(struct ui *ui)
 static void run(struct app *app, struct options *o, const char *notice, char next[APP_NEXT_BYTES])
 {
     struct err_text text = {""};
-    ui_init(&app->ui, &command_table, app->bootstrap, (int)o->interval_ms);
+    ui_init(&app->ui, command_table(), app->bootstrap, (int)o->interval_ms);
     app->ui.journal = app->journal;
     load_context_names(&app->ui);
     app->target = o->target;

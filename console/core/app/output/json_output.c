@@ -3,7 +3,6 @@
 #include <jansson.h>
 
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/change_journal/change_file.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/broker_load.h"
@@ -17,6 +16,7 @@
 #include "console/core/term/filter.h"
 #include "console/core/text/summary_fields.h"
 #include "console/features/security/security.h"
+#include "console/features/what_if/commands.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)
 {

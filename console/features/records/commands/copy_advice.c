@@ -1,7 +1,7 @@
 #include "console/base/time_format.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/output/print_action.h"
 #include "console/core/engine/kafka_command.h"
+#include "console/features/records/commands.h"
 
 static void add_position(struct bytes *out, const char *option, struct position p)
 {

@@ -4,7 +4,6 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "console/client/admin_client.h"
-#include "console/core/app/commands.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/features/records/commands/write_guard.h"
 #include "console/features/records/scan/topic_client.h"

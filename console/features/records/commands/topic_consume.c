@@ -1,4 +1,4 @@
-#include "console/core/app/commands.h"
+#include "console/features/records/commands.h"
 
 #include <errno.h>
 #include <fnmatch.h>

@@ -1,9 +1,9 @@
 #include <jansson.h>
 
 #include "console/base/json_strings.h"
-#include "console/core/app/commands.h"
 #include "console/core/app/options.h"
 #include "console/core/poller/session.h"
+#include "console/features/records/commands.h"
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/formats/schema_text.h"
 #include "console/features/records/scan/scanner.h"

@@ -1,0 +1,14 @@
+/* The functions that the rows of feature.c name, grouped by the file that defines them. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct options;
+struct view;
+
+/* The `change` commands that use only the local change journal. Each returns the exit status. */
+int change_commands_list(const struct options *o);
+int change_commands_describe(const struct options *o);
+int change_commands_forget(const struct options *o);
+/* Prints the changes that view_read_changes() has read. */
+void change_commands_print_json(const struct view *v, FILE *to);

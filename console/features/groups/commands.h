@@ -1,0 +1,15 @@
+/* The functions that the rows of feature.c name, grouped by the file that defines them. */
+#pragma once
+
+#include "common/base/prelude.h"
+
+struct options;
+struct ui;
+
+/* Implements `group mute` and `group unmute`, in the shell and in the interactive console. */
+/* These return the exit status: 0, 1 if the change could not be saved, or 3 if the cluster did not
+ * respond or has no such group. */
+int mute_group_run(const struct options *o);
+int mute_group_run_unmute(const struct options *o);
+/* Carries out and clears the request in ui->mute_group, if there is one. */
+void mute_group_run_pending(struct ui *ui);
