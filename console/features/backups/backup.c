@@ -20,9 +20,9 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/backup.h"
 #include "console/features/backups/backup_groups.h"
+#include "console/features/backups/kinds.h"
 #include "console/features/backups/restore_cluster.h"
 #include "console/features/backups/restore_effects.h"
-#include "console/features/kinds.h"
 
 struct backup_spec {
     struct catalog catalog;

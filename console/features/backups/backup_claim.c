@@ -11,7 +11,7 @@
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/store_lease.h"
 #include "console/core/engine/action_ops.h"
-#include "console/features/kinds.h"
+#include "console/features/backups/kinds.h"
 
 struct fork_result {
     char key_prefix[TEXT_MAX]; /* The new one, from the response. */

@@ -10,7 +10,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/record_loss.h"
-#include "console/features/kinds.h"
+#include "console/features/backups/kinds.h"
 
 struct purge_query {
     struct catalog catalog;

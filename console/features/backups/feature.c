@@ -2,7 +2,7 @@
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/backup_list.h"
-#include "console/features/kinds.h"
+#include "console/features/backups/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"backup", "restoring topics", .position = 140},

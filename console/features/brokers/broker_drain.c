@@ -1,7 +1,7 @@
 /* Moves all replicas off a broker. */
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/core/snapshot/freshness.h"
-#include "console/features/kinds.h"
+#include "console/features/brokers/kinds.h"
 #include "console/features/partitions/rebalance.h"
 #include "console/features/topics/held_topics.h"
 

@@ -12,7 +12,7 @@
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/leader_map.h"
 #include "console/features/brokers/evacuation.h"
-#include "console/features/kinds.h"
+#include "console/features/brokers/kinds.h"
 #include "console/features/partitions/partition_replay.h"
 
 struct leader_counts {

@@ -1,7 +1,7 @@
 /* Moves replicas to a new broker until it has an even share. */
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/storage/dir_contents.h"
-#include "console/features/kinds.h"
+#include "console/features/brokers/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,

@@ -6,7 +6,7 @@
 #include "console/core/engine/intent.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/brokers/evacuation.h"
-#include "console/features/kinds.h"
+#include "console/features/brokers/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 /* The journal does not know if the evacuation was ended from another machine. */

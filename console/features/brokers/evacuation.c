@@ -11,7 +11,7 @@
 #include "console/core/engine/undo.h"
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
-#include "console/features/kinds.h"
+#include "console/features/brokers/kinds.h"
 #include "console/features/partitions/partition_replay.h"
 
 static enum healing_operation operation_of(const struct action_spec *spec)

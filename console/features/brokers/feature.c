@@ -1,7 +1,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
+#include "console/features/brokers/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"broker", "maintenance and disks", .position = 40},

@@ -2,7 +2,7 @@
 
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/action_ops.h"
-#include "console/features/kinds.h"
+#include "console/features/changes/kinds.h"
 
 static enum err load_entry(struct action_spec *spec, struct err_text *text)
 {

@@ -3,7 +3,7 @@
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 #include "console/features/changes/commands.h"
-#include "console/features/kinds.h"
+#include "console/features/changes/kinds.h"
 #include "console/features/restart/commands.h"
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"

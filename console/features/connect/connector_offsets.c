@@ -11,7 +11,7 @@
 #include "console/core/engine/undo.h"
 #include "console/core/poller/connect_poller.h"
 #include "console/features/connect/connector_action.h"
-#include "console/features/kinds.h"
+#include "console/features/connect/kinds.h"
 
 static const char *format_object(struct arena *arena, const json_t *object, size_t flags)
 {

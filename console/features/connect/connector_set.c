@@ -20,7 +20,7 @@
 #include "console/core/poller/connect_poller.h"
 #include "console/core/poller/responses/connect.h"
 #include "console/features/connect/connector_action.h"
-#include "console/features/kinds.h"
+#include "console/features/connect/kinds.h"
 
 #define RESTART "restart" /* The to_text of a row that sets no state. */
 

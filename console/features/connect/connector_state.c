@@ -4,7 +4,7 @@
 #include "console/core/engine/undo.h"
 #include "console/features/connect/connector_action.h"
 #include "console/features/connect/connector_set.h"
-#include "console/features/kinds.h"
+#include "console/features/connect/kinds.h"
 
 /* Stores the first connector and the next `count` arguments as marks. */
 static void mark_connectors(struct action_spec *spec, int count)

@@ -5,7 +5,7 @@
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 #include "console/features/groups/commands.h"
-#include "console/features/kinds.h"
+#include "console/features/groups/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"group", "lag and offsets", .position = 30},

@@ -7,7 +7,7 @@
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/topology.h"
 #include "console/features/groups/committed_offsets.h"
-#include "console/features/kinds.h"
+#include "console/features/groups/kinds.h"
 #include "console/features/topics/bulk_delete.h"
 
 static enum err resolve_deletion(struct action_spec *spec, UNUSED const struct model *m,

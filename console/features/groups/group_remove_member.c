@@ -8,7 +8,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/snapshot/groups/group_type.h"
-#include "console/features/kinds.h"
+#include "console/features/groups/kinds.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
 static enum err parse(struct action_spec *spec, struct err_text *text)

@@ -18,8 +18,8 @@
 #include "console/features/groups/commit_when_empty.h"
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/dead_letters.h"
+#include "console/features/groups/kinds.h"
 #include "console/features/groups/reset_offsets.h"
-#include "console/features/kinds.h"
 
 #define DETAIL_PREFIX "copies in "
 

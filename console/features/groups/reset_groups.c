@@ -8,9 +8,9 @@
 #include "common/wire/kafka_error.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
+#include "console/features/groups/kinds.h"
 #include "console/features/groups/offsets_csv.h"
 #include "console/features/groups/reset_offsets.h"
-#include "console/features/kinds.h"
 
 enum { MAX_FILE_GROUPS = 100'000 };
 

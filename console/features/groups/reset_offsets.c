@@ -25,8 +25,8 @@
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/topology.h"
 #include "console/features/groups/committed_offsets.h"
+#include "console/features/groups/kinds.h"
 #include "console/features/groups/share_offsets.h"
-#include "console/features/kinds.h"
 
 enum { COORDINATOR_RETRY_MS = 100 };
 

@@ -3,7 +3,7 @@
 #include "console/core/engine/intent.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/brokers/evacuation.h"
-#include "console/features/kinds.h"
+#include "console/features/healing/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];

@@ -1,7 +1,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
+#include "console/features/healing/kinds.h"
 
 #define GOAL_SYNOPSIS "rebuild|drain|fill|rack|disk|grow|rebalance [BROKER]"
 

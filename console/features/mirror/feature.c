@@ -1,8 +1,8 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
 #include "console/features/mirror/commands.h"
+#include "console/features/mirror/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"mirror", "copies of other clusters", .position = 150},

@@ -24,7 +24,7 @@
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/freshness.h"
-#include "console/features/kinds.h"
+#include "console/features/mirror/kinds.h"
 #include "console/features/settings/resource_requests.h"
 
 enum { OFFSET_FETCH_BY_NAME_MAX = 7, TIMESTAMP_LATEST = -1 };

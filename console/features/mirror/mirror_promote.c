@@ -10,8 +10,8 @@
 #include "common/base/quantity.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
-#include "console/features/kinds.h"
 #include "console/features/mirror/commands.h"
+#include "console/features/mirror/kinds.h"
 #include "console/features/mirror/mirror_command.h"
 
 enum { PROGRESS_INTERVAL_MS = 5000 };

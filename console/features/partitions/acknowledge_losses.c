@@ -6,7 +6,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/poller/responses/history.h"
 #include "console/core/text/timeline_text.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 
 enum { MAX_LISTED = 6 };
 

@@ -1,5 +1,5 @@
 /* Evens out leaders or disk usage across the brokers. */
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 static bool plan_leaders(struct action_plan *plan, const struct action_spec *spec,

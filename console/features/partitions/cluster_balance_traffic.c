@@ -3,7 +3,7 @@
 #include "console/core/engine/broker_load.h"
 #include "console/core/engine/intent.h"
 #include "console/core/prediction/leader_traffic.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 static bool is_healthy_leader(const struct model *m, const struct model_partition *p,

@@ -8,7 +8,7 @@
 #include "console/core/engine/throttle_batches.h"
 #include "console/core/health/condition_causes.h"
 #include "console/core/snapshot/healing.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 
 enum { MIN_RATE = 1000, LOW_RATE = 1000 * 1000 };
 

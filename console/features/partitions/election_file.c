@@ -1,7 +1,7 @@
 /* Preferred and unclean elections for the partitions in a file of kafka-leader-election.sh. */
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/json_file.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {

@@ -4,7 +4,7 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"partition", "leaders and replicas", .position = 50},

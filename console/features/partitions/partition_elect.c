@@ -5,7 +5,7 @@
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/links.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/partition_replay.h"
 
 /* Returns true if the preferred replica is marked, and the current leader is a better one. */

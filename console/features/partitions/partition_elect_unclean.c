@@ -17,7 +17,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/poller/stored_copies.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/replica_logs.h"
 
 /* The metadata does not show that a leader waits for a replica or the object store. */

@@ -2,7 +2,7 @@
  * broker is first moved to the front of the replica list. */
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/partition_replay.h"
 
 static void validate(struct action_plan *plan, const struct action_spec *spec,

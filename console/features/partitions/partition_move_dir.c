@@ -13,7 +13,7 @@
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 
 /* Kafka can list neither copy of a replica for a moment while it swaps them. */
 enum { MISSING_GRACE_MS = 3000 };

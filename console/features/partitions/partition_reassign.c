@@ -5,7 +5,7 @@
 
 #include "console/core/engine/replica_loss.h"
 #include "console/core/snapshot/storage/tiering.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/partition_replay.h"
 
 /* Returns the new assignment, preferred leader first. An empty one cancels the reassignment. */

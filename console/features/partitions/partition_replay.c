@@ -12,7 +12,7 @@
 #include "console/core/engine/replica_loss.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/healing.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 

@@ -16,7 +16,7 @@
 #include "console/core/engine/throttle_batches.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/freshness.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };

@@ -9,7 +9,7 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/tiering.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 
 struct skip_args {
     int64_t offset; /* In the damaged range, or MODEL_NONE if there is only one range. */

@@ -1,6 +1,6 @@
 /* Changes a topic's replication factor. */
 #include "console/core/engine/replica_loss.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
 static enum err set_factor(struct action_spec *spec, const char *word, struct err_text *text)

@@ -24,9 +24,9 @@
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/security.h"
-#include "console/features/kinds.h"
 #include "console/features/provision/commands.h"
 #include "console/features/provision/random_text.h"
+#include "console/features/security/kinds.h"
 
 enum { NAME_MAX_BYTES = 100, LOGIN_ATTEMPTS = 20, LOGIN_RETRY_MS = 250 };
 

@@ -6,7 +6,7 @@
 #include "common/wire/messages/unregister_controller.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/features/kinds.h"
+#include "console/features/quorum/kinds.h"
 
 static enum err parse_node(struct action_spec *spec, const char *word, struct err_text *text)
 {

@@ -1,7 +1,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
+#include "console/features/quorum/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"quorum", "the controllers", .position = 170},

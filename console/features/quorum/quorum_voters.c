@@ -12,7 +12,7 @@
 #include "console/core/engine/undo.h"
 #include "console/core/health/voters.h"
 #include "console/core/snapshot/planned_outages.h"
-#include "console/features/kinds.h"
+#include "console/features/quorum/kinds.h"
 
 enum { MAX_LISTENERS = 16 };
 

@@ -1,7 +1,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
+#include "console/features/schemas/kinds.h"
 #include "console/features/schemas/registry_session.h"
 
 #define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."

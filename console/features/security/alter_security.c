@@ -23,7 +23,7 @@
 #include "console/core/snapshot/fields.h"
 #include "console/core/text/acl_explanation.h"
 #include "console/core/text/security_syntax.h"
-#include "console/features/kinds.h"
+#include "console/features/security/kinds.h"
 #include "console/features/security/policy_preview.h"
 
 struct security_spec {

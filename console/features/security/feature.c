@@ -1,8 +1,8 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
 #include "console/features/security/commands.h"
+#include "console/features/security/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"user", "credentials", .position = 80}, {"acl", "access rights"},

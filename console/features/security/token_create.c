@@ -5,7 +5,7 @@
 #include "console/base/advice.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/security.h"
-#include "console/features/kinds.h"
+#include "console/features/security/kinds.h"
 #include "console/features/security/token_lookup.h"
 #include "console/features/settings/resource_requests.h"
 

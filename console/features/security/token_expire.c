@@ -1,7 +1,7 @@
 /* Removes a delegation token. */
 #include "common/wire/messages/expire_delegation_token.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/features/kinds.h"
+#include "console/features/security/kinds.h"
 #include "console/features/security/token_lookup.h"
 
 static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,

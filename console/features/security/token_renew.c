@@ -4,7 +4,7 @@
 #include "console/base/time_format.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/poller/responses/tokens.h"
-#include "console/features/kinds.h"
+#include "console/features/security/kinds.h"
 #include "console/features/security/token_lookup.h"
 #include "console/features/settings/resource_requests.h"
 

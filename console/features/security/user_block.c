@@ -6,7 +6,7 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/text/security_syntax.h"
-#include "console/features/kinds.h"
+#include "console/features/security/kinds.h"
 
 enum { CONFIRMATION_TIMEOUT_MS = 5000 };
 

@@ -2,7 +2,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
+#include "console/features/set_aside/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"set-aside", "deleted and stray data", .position = 200},

@@ -12,7 +12,7 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/text/set_aside_filter.h"
-#include "console/features/kinds.h"
+#include "console/features/set_aside/kinds.h"
 
 enum { BATCH_ITEMS = 500 };
 

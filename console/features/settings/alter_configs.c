@@ -21,8 +21,8 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/text/command.h"
-#include "console/features/kinds.h"
 #include "console/features/settings/dead_letter_setting.h"
+#include "console/features/settings/kinds.h"
 #include "console/features/settings/resource_requests.h"
 
 #define HIDDEN         "(hidden)"

@@ -7,7 +7,7 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/undo.h"
-#include "console/features/kinds.h"
+#include "console/features/settings/kinds.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2 }; /* FeatureUpdate.UpgradeType */
 

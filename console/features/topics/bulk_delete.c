@@ -12,8 +12,8 @@
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/shared_topics.h"
 #include "console/core/snapshot/topic_usage.h"
-#include "console/features/kinds.h"
 #include "console/features/settings/resource_requests.h"
+#include "console/features/topics/kinds.h"
 
 typedef const struct list_deleted_topics_response *hold_report;
 

@@ -2,8 +2,8 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
-#include "console/features/kinds.h"
 #include "console/features/topics/bulk_delete.h"
+#include "console/features/topics/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"topic", "topics and their records", .position = 20},

@@ -2,8 +2,8 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/features/kinds.h"
 #include "console/features/settings/resource_requests.h"
+#include "console/features/topics/kinds.h"
 
 static enum err set_total(struct action_spec *spec, const char *word, struct err_text *text)
 {

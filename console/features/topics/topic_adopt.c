@@ -10,7 +10,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/adopt_topic.h"
 #include "console/core/engine/action_ops.h"
-#include "console/features/kinds.h"
+#include "console/features/topics/kinds.h"
 #include "console/features/topics/stray_survey.h"
 
 enum { USUAL_REPLICATION_FACTOR = 3, ONLINE_TIMEOUT_MS = 50000, LISTED_PARTITIONS_MAX = 20 };

@@ -4,8 +4,8 @@
 #include "console/core/engine/early_response.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/state_topics.h"
-#include "console/features/kinds.h"
 #include "console/features/settings/resource_requests.h"
+#include "console/features/topics/kinds.h"
 
 static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,
                         struct err_text *text)

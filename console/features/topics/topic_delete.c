@@ -5,9 +5,9 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/features/kinds.h"
 #include "console/features/settings/resource_requests.h"
 #include "console/features/topics/bulk_delete.h"
+#include "console/features/topics/kinds.h"
 
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
 static enum err resolve_deletion(struct action_spec *spec, const struct model *m,

@@ -3,8 +3,8 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
-#include "console/features/kinds.h"
 #include "console/features/topics/held_topics.h"
+#include "console/features/topics/kinds.h"
 
 enum { PURGE_TIMEOUT_MS = 60000 };
 

@@ -10,7 +10,7 @@
 #include "console/core/engine/json_file.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/undo.h"
-#include "console/features/kinds.h"
+#include "console/features/topics/kinds.h"
 
 /* The first record to keep. If both values are MODEL_NONE, all records are deleted. */
 struct truncation {

@@ -9,8 +9,8 @@
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/undo.h"
 #include "console/core/text/topic_access.h"
-#include "console/features/kinds.h"
 #include "console/features/topics/held_topics.h"
+#include "console/features/topics/kinds.h"
 
 typedef struct list_deleted_topics_response_topic deleted_topic;
 

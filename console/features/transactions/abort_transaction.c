@@ -13,7 +13,7 @@
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/transactions.h"
-#include "console/features/kinds.h"
+#include "console/features/transactions/kinds.h"
 
 enum { FENCE_RETRY_MS = 100, FENCE_ATTEMPTS = ADMIN_TIMEOUT_MS / FENCE_RETRY_MS };
 

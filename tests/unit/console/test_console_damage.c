@@ -15,7 +15,7 @@
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/text/causes.h"
 #include "console/core/text/gaps.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "tests/support/test_main.h"
 
 enum { BROKERS = 3, MAX_RANGES = 10, NOW_MS = 1000, LEADER = 2 };

@@ -12,7 +12,7 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/model/derive.h"
 #include "console/core/snapshot/draft.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 

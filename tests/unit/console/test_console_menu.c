@@ -18,7 +18,7 @@
 #include "console/core/snapshot/transactions.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/ui/ui_internal.h"
-#include "console/features/kinds.h"
+#include "console/features/topics/kinds.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"

@@ -9,7 +9,7 @@
 #include "console/core/engine/replication_throttle.h"
 #include "console/core/engine/throttle_batches.h"
 #include "console/core/snapshot/draft.h"
-#include "console/features/kinds.h"
+#include "console/features/brokers/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

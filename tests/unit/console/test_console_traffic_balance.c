@@ -9,7 +9,7 @@
 #include "console/core/prediction/leader_traffic.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/draft.h"
-#include "console/features/kinds.h"
+#include "console/features/partitions/kinds.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

@@ -15,7 +15,7 @@
 #include "console/core/recording/codec.h"
 #include "console/core/recording/redact.h"
 #include "console/core/snapshot/draft.h"
-#include "console/features/kinds.h"
+#include "console/features/transactions/kinds.h"
 #include "tests/support/test_main.h"
 
 /* Producer 7 has a transaction with epoch 3 open in orders-0. */

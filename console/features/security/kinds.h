@@ -1,0 +1,30 @@
+/* The kinds of action of this feature, grouped by the file that defines them. */
+#pragma once
+
+#include "console/core/engine/action_ops.h"
+
+/* alter_security.c */
+extern const struct action_ops action_security;
+extern const struct action_ops action_user_create;
+extern const struct action_ops action_user_set_password;
+extern const struct action_ops action_user_delete;
+extern const struct action_ops action_acl_allow;
+extern const struct action_ops action_acl_deny;
+extern const struct action_ops action_acl_delete;
+extern const struct action_ops action_quota_set;
+extern const struct action_ops action_quota_delete;
+extern const struct action_ops action_policy_set;
+extern const struct action_ops action_policy_delete;
+
+/* token_create.c */
+extern const struct action_ops action_token_create;
+
+/* token_expire.c */
+extern const struct action_ops action_token_expire;
+
+/* token_renew.c */
+extern const struct action_ops action_token_renew;
+
+/* user_block.c */
+extern const struct action_ops action_user_block;
+extern const struct action_ops action_user_unblock;
