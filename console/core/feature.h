@@ -4,6 +4,9 @@
 
 struct feature_grammar;
 struct action_ops;
+struct feature_facts;
+struct feature_polling;
+struct health_condition;
 
 /* Each member but the name may be NULL. The header that defines a member's type describes it. */
 struct feature {
@@ -11,6 +14,9 @@ struct feature {
     const struct feature_grammar *grammar; /* text/command.h */
     /* The kinds of action that the change journal names, followed by NULL. */
     const struct action_ops *const *actions;
+    const struct feature_facts *facts;         /* core/snapshot/facts.h */
+    const struct feature_polling *polling;     /* core/poller/responses/polling.h */
+    const struct health_condition *conditions; /* core/health/health_conditions.h */
 };
 
 /* Keeps the pointer to `list`, which ends with NULL. Call this once, before main(). */

@@ -1,5 +1,6 @@
 /* The features of the console. To build it without one, delete its line and its folder. */
 #include "console/core/feature.h"
+#include "console/core/snapshot/facts.h"
 
 #define FEATURES(X)                                                                                \
     X(overview)                                                                                    \
@@ -38,4 +39,5 @@ static const struct feature *const features[] = {FEATURES(ADDRESS) nullptr};
 [[gnu::constructor]] static void install_features()
 {
     feature_install(features);
+    facts_install();
 }

@@ -76,8 +76,8 @@ fuzz_target(fuzz_json_schema SOURCES fuzz_json_schema.c USES console_records Pkg
 fuzz_target(fuzz_record_decoder SOURCES fuzz_record_decoder.c ../../console/features/records/commands/record_input.c ../../console/features/records/commands/record_output.c
             USES console_records console_term PkgConfig::JANSSON PkgConfig::OPENSSL)
 target_link_options(fuzz_record_decoder PRIVATE -Wl,--wrap=schema_registry_new,--wrap=schema_registry_free,--wrap=schema_registry_fetch)
-fuzz_target(fuzz_recording SOURCES fuzz_recording.c USES console_recording console_model base)
-fuzz_target(fuzz_connect SOURCES fuzz_connect.c USES console_responses console_recording PkgConfig::JANSSON)
+fuzz_target(fuzz_recording SOURCES fuzz_recording.c USES console_features base)
+fuzz_target(fuzz_connect SOURCES fuzz_connect.c USES console_features PkgConfig::JANSSON)
 fuzz_target(fuzz_security_command SOURCES fuzz_security_command.c USES console_model base)
 fuzz_target(fuzz_operator_files SOURCES fuzz_operator_files.c USES console_features base)
 fuzz_target(fuzz_client_auth SOURCES fuzz_client_auth.c USES console_config sasl_client base)

@@ -20,13 +20,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     json_auto_t *topics = connect_parse_topics(json_array_get(input, 2), "a");
     struct connect_listing listing = {"east", json_array_get(input, 0), "a", types};
     struct model *m = model_new();
-    m->connect = fields_new(&m->arena, &connect_fields, 1);
-    connect_parse_listing(&m->arena, &listing, m->connect);
-    connect_parse_offsets(&m->arena, json_array_get(input, 3), m->connect);
-    connect_parse_plugins(&m->arena, "east", json_array_get(input, 4), m->connect);
+    struct model_connect *connect = fields_new(&m->arena, &connect_fields, 1);
+    connect_facts_of(m)->polled = connect;
+    connect_parse_listing(&m->arena, &listing, connect);
+    connect_parse_offsets(&m->arena, json_array_get(input, 3), connect);
+    connect_parse_plugins(&m->arena, "east", json_array_get(input, 4), connect);
     struct connector_secrets secrets = connect_find_secrets(&listing, "a");
     connector_secret_scrub(&m->arena, "an error", &secrets);
-    FOR_EACH_MUTABLE(c, m->connect->connectors, m->connect->connector_count) {
+    FOR_EACH_MUTABLE(c, connect->connectors, connect->connector_count) {
         if (!c->has_topics && topics != NULL) {
             connect_set_topics(&m->arena, c, json_string_value(topics));
         }

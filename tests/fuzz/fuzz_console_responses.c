@@ -484,7 +484,7 @@ static void run_polls(int flags)
                                .standard_apis = flags & IS_KAFKA,
                                .everything = flags & POLLS_EVERYTHING};
     if (!(flags & HAS_NO_DETAILS)) {
-        scope.parts = ((1U << MODEL_PART_COUNT) - 1) & ~(1U << MODEL_CONNECT);
+        scope.parts = ((1U << MODEL_PART_COUNT) - 1) & ~services_parts();
         scope.features = scope.broker_settings = scope.topic_settings = scope.all_dir_contents =
             true;
         scope.at_ms = WORLD_EPOCH_MS;

@@ -48,6 +48,8 @@ def check_table_file(tree, path, declared):
                 yield Finding("field", path, number, f"{match.group(1)} has a pointer", "give it a TABLE")
         elif match := ROW.match(line):
             tag, macro, member, count, kind = match.groups()
+            if kind == "FACTS":
+                continue
             c_type, is_array = missing.pop(member, (None, False))
             missing.pop(count, None)
             if c_type is None or (tag != "0" and tag in tags):

@@ -54,7 +54,7 @@ static void set_poll_scope(struct runner *p)
     } else {
         action_poll_scope(p->action, &scope);
     }
-    scope.connect = (scope.parts >> MODEL_CONNECT & 1) != 0 ? p->options->target.settings : NULL;
+    scope.services = (scope.parts & services_parts()) != 0 ? p->options->target.settings : NULL;
     scope.standard_apis = (scope.standard_apis && scope.history == NULL && scope.survey_id == 0) ||
                           p->options->target.standard_apis;
     scope.broken_links &= !p->options->target.standard_apis;

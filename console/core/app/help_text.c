@@ -4,6 +4,7 @@
 #include "console/core/app/command_table.h"
 #include "console/core/app/commands.h"
 #include "console/core/app/options.h"
+#include "console/core/snapshot/parts.h"
 
 static const char *help_of(const struct option_row *row)
 {
@@ -238,7 +239,7 @@ static void man_screens(struct bytes *to)
         for (int part = 0; part < MODEL_PART_COUNT; part++) {
             if (((ops->parts | ops->optional_parts) >> part & 1) != 0) {
                 bytes_printf(&needs, "%s%s", needs.size == 0 ? "" : "; ",
-                             view_required_acls((enum model_part_id)part));
+                             part_info_of((enum model_part_id)part)->required_acls);
             }
         }
         if (needs.size > 0) {

@@ -37,9 +37,9 @@ void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_ta
         (void)timeline_format_selection(view->events.user, view->topic, view->group,
                                         scope->history_selection);
     }
-    scope->connector = view->connector == NULL ? NULL : mem_strdup(view->connector);
-    scope->connect_detail =
-        listing->connect_detail != CONNECT_NO_DETAIL ? listing->connect_detail : CONNECT_TOPICS;
+    scope->service_subject = view->connector == NULL ? NULL : mem_strdup(view->connector);
+    scope->service_detail =
+        listing->service_detail != SERVICE_STATES ? listing->service_detail : SERVICE_TOPICS;
     if (view->section == &section_loggers) {
         poll_scope_add_loggers(scope, view->broker);
     } else if (ops->rows == OBJECT_SETTING && view->group != NULL) {

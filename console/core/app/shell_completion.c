@@ -100,7 +100,7 @@ static const struct model *poll_names(void *ctx)
         connection_options_new(context.settings, &o.target.connection, &text) == ERR_NONE) {
         struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
         scope.parts |= strcmp(line->operands[0], "transaction") == 0 ? 1u << MODEL_TRANSACTIONS : 0;
-        scope.connect = strcmp(line->operands[0], "connector") == 0 ? context.settings : NULL;
+        scope.services = strcmp(line->operands[0], "connector") == 0 ? context.settings : NULL;
         poll_snapshot_once(&o, &scope, NULL, &line->model, why);
     }
     connection_options_free(o.target.connection);

@@ -695,8 +695,8 @@ void consequences_poll_scope(const struct action *a, struct poll_scope *scope)
     scope->survey_id = a->survey_id;
     scope->parts |= needs->parts;
     scope->everything |= (needs->parts >> MODEL_GROUPS & 1) != 0;
-    if ((needs->parts >> MODEL_CONNECT & 1) != 0 && scope->connect_detail == CONNECT_NO_DETAIL) {
-        scope->connect_detail = CONNECT_TOPICS;
+    if ((needs->parts >> MODEL_CONNECT & 1) != 0 && scope->service_detail == SERVICE_STATES) {
+        scope->service_detail = SERVICE_TOPICS;
     }
     FOR_EACH(t, needs->topics, needs->topic_count) {
         poll_scope_add_partition(scope, t->name, POLL_ALL_PARTITIONS);

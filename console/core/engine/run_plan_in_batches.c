@@ -70,7 +70,7 @@ static enum model_health known_severity(const struct model *m)
     struct model_reason reasons[MODEL_MAX_REASONS];
     /* The warnings that the action ignores come last. They must not hide a new one. */
     return model_reasons(m, reasons) > 0 && reasons[0].severity > MODEL_HEALTH_OK &&
-                   reasons[0].id < MODEL_REASON_FEW_REPLICAS
+                   health_precedes(reasons[0].id, MODEL_REASON_FEW_REPLICAS)
                ? reasons[0].severity
                : MODEL_HEALTH_OK;
 }

@@ -1,6 +1,4 @@
 /* Describes missed backup targets, the findings of the checks, and failing restores. */
-#include "console/core/health/condition_causes.h"
-
 #include "console/base/time_format.h"
 #include "console/core/snapshot/storage/backup.h"
 
@@ -9,7 +7,7 @@ static void describe_check(const char *topic, const struct model_partition *p,
 {
     const struct partition_backup_health *h = backup_health_at(p);
     bool is_damaged = h->state == BACKUP_STATE_DAMAGED;
-    if (backup_check_needs_attention(h->state, p->backup->target_ms)) {
+    if (backup_check_needs_attention(h->state, backup_of(p)->target_ms)) {
         c->severity = MODEL_HEALTH_WARNING;
     }
     text_add(c->what, "the backup of %s-%d %s", topic, (int)p->partition,
@@ -53,8 +51,7 @@ static void describe_loss(const char *topic, struct topic_backup_health sum, str
 
 int backup_health_describe(const struct model_topic *t, struct model_cause out[BACKUP_MAX_FINDINGS])
 {
-    static const struct model_cause NOTICE = {.reason = MODEL_REASON_BACKUP,
-                                              .severity = MODEL_HEALTH_OK};
+    static const struct model_cause NOTICE = {.severity = MODEL_HEALTH_OK};
     struct topic_backup_health sum = backup_health_of(t);
     struct model_cause *c = out;
     if (sum.lost != NULL) {
@@ -127,8 +124,10 @@ int backup_describe_problems(const struct model *m, const struct model_reason *r
         text_add(c++->what, "%d %s backup target", missed,
                  missed == 1 ? "topic misses its" : "topics miss their");
     }
-    c += find_warning(m, c);
-    FOR_EACH(restore, m->restores, m->restore_count) {
+    if (find_warning(m, c)) {
+        c++->reason = r->id;
+    }
+    FOR_EACH(restore, backup_restores(m)->items, backup_restores(m)->count) {
         if (restore->error != NULL && failing++ == 0) {
             *c = blank;
             text_add(c->what, "the %s of %s is failing", restore->is_done ? "take-over" : "restore",
@@ -140,8 +139,86 @@ int backup_describe_problems(const struct model *m, const struct model_reason *r
     return (int)(c - out);
 }
 
-int64_t backup_count_problems(const struct model *m)
+static int64_t backup_count_problems(const struct model *m)
 {
-    struct model_cause causes[MODEL_MAX_BACKUP_CAUSES];
+    struct model_cause causes[BACKUP_MAX_CAUSES];
     return backup_describe_problems(m, &(struct model_reason){0}, causes);
 }
+
+static bool lacks_backup(const struct model_topic *t)
+{
+    return backup_facts_of_topic(t)->lacks_backup;
+}
+
+static void describe_missing_backups(const struct model *m, struct model_cause *out)
+{
+    const struct model_topic *first = ARRAY_FIND(t, m->topics, m->topic_count, lacks_backup(t));
+    int others = ARRAY_SUM(int, t, m->topics, m->topic_count, lacks_backup(t)) - 1;
+    ASSERT(first != NULL);
+    text_add(out->what, "topic %s %s no backup", first->name,
+             others > 0 ? TEXT_FORMAT("and %d more have", others) : "has");
+    text_add(out->symptoms, "other topics have one; a target of -1 says that none is wanted");
+    text_format(out->remedy, "run: %s",
+                others > 0 ? "barnabas cluster alter remote.backup.target.ms=15m"
+                           : TEXT_FORMAT("barnabas topic alter %s remote.backup.target.ms=15m",
+                                         first->name));
+}
+
+/* clang-format off */
+const struct health_condition backup_conditions[] = {
+    {.after = MODEL_REASON_TIERING,
+        .key = "backup_problem", .severity = MODEL_HEALTH_WARNING,
+        .what = "backup problems",
+        .cause = "backups are late, damaged or stopped, or a restore is failing",
+        .advice = "see: barnabas backup describe",
+        .view = "backups", .unfiltered = true,
+        .count = backup_count_problems, .describe_each = backup_describe_problems,
+        .alerts[0] = {.name = "BarnabasBackupOverdue", .duration = "2m",
+            .expr = "barnabas_backup_overdue_partitions > 0",
+            .summary = "{{ $value }} partition(s) of {{ $labels.topic }} on "
+                "{{ $labels.instance }} miss their backup target.",
+            .runbook = "Records older than the topic's `remote.backup.target.ms` could not be "
+                "restored if all disks were lost. Producers are not affected. Check for a "
+                "failing object store, a low `remote.log.manager.copy.max.bytes.per.second`, a "
+                "damaged segment, and an open transaction, which holds back all later records. "
+                "The alert also fires during the first backup of a large topic."},
+        .alerts[1] = {.name = "BarnabasBackupUnverified", .duration = "5m",
+            .expr = "barnabas_backup_unverified_partitions > 0",
+            .summary = "The backup of {{ $value }} partition(s) of {{ $labels.topic }} is "
+                "damaged, or {{ $labels.instance }} cannot check it.",
+            .runbook = "The leader's [check of the store](backup.md#what-ok-means) has found an "
+                "object missing or damaged, or has not succeeded recently. `barnabas backup "
+                "describe` names the object or the store's error, and the remedy."},
+        .alerts[2] = {.name = "BarnabasBackupHasLostRecords", .duration = "2m",
+            .expr = "barnabas_backup_loss_partitions > 0",
+            .summary = "{{ $value }} partition(s) of {{ $labels.topic }} on "
+                "{{ $labels.instance }} have lost records that their backup still has.",
+            .runbook = "A replica that lacked backed-up records has become the leader. The "
+                "backup keeps the last restore point before that loss. `barnabas backup describe` "
+                "gives the commands that restore the point under another name, and that give it "
+                "up."}},
+    {.after = MODEL_REASON_TWO_VOTERS,
+        .key = "backup_missing", .severity = MODEL_HEALTH_WARNING,
+        .what = "topics without a backup",
+        .cause = "other topics have a backup target, but these were given none",
+        .advice = "set remote.backup.target.ms for them or for the cluster; -1 means no backup",
+        .view = "topics", .name = "no backup",
+        .of_topic = lacks_backup, .describe = describe_missing_backups,
+        .no_alert = "No metric has the configs of topics."},
+    {.after = MODEL_REASON_CLOCK_UNCONFIRMED,
+        .key = "topics_lost", .severity = MODEL_HEALTH_WARNING,
+        .what = "topics lost with metadata",
+        .cause = "the metadata is older than the backup, as after a revert to a snapshot",
+        .advice = "take their ids from barnabas topic list --deleted; run backup restore ID, and "
+            "then topic purge ID",
+        .no_alert = "No metric counts them."},
+    {.after = MODEL_REASON_CLOCK_UNCONFIRMED,
+        .key = "deleted_backup_incomplete", .severity = MODEL_HEALTH_WARNING,
+        .what = "deleted topics not fully backed up",
+        .cause = "the last upload was not confirmed, and no complete copy is held",
+        .advice = "take their ids from barnabas topic list --deleted; restore those that you need, "
+            "and then run topic purge ID",
+        .no_alert = "No metric counts them."},
+    {},
+};
+/* clang-format on */

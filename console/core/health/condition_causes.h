@@ -1,5 +1,5 @@
 /* A cause is one line of the health panel: what is wrong, its symptoms and a remedy. This header
- * declares the functions that count and describe the conditions of each feature. The rows of
+ * declares the functions that count and describe the core's conditions. The rows of
  * health_conditions.c name them, and struct health_condition says what each kind must do.
  *
  * The texts contain names from the cluster and must be sanitized before they are displayed. */
@@ -34,7 +34,12 @@ struct model_cause {
     char what[TEXT_MAX];         /* For example "broker 2 is down". */
     char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
     char remedy[TEXT_MAX];       /* May be "". */
-    const char *connector;       /* Like `group`. */
+    /* The affected object if it belongs to a feature: the name of the view that shows it, and its
+     * own name, which the snapshot owns. Otherwise both are NULL. */
+    struct cause_subject {
+        const char *view;
+        const char *name;
+    } subject;
     const char *diagnosis;       /* The group_diagnosis_name() of the affected groups, or NULL. */
     bool is_reported;            /* A node reports it, and no view lists its objects. */
     struct advice_action action; /* Final once model_causes() has checked its preconditions. */
@@ -49,8 +54,6 @@ enum {
     MODEL_MAX_GROUP_CAUSES = 8,
     MODEL_MAX_DAMAGE_CAUSES = 6, /* For each of the two conditions that damage raises. */
     MODEL_MAX_HEALING_CAUSES = 4,
-    MODEL_MAX_BACKUP_CAUSES = 4,
-    MODEL_MAX_CONNECTOR_CAUSES = 5,
     MODEL_MAX_CAUSES_EACH = 16, /* For any one condition. */
     /* Every condition can have one cause. Broker faults, reports and further causes share the rest.
      */
@@ -92,16 +95,6 @@ struct cause_object cause_object_of_link(const struct model_link *link);
 void acks_one_advise(const struct model_topic *t, char out[TEXT_MAX]);
 void acks_one_describe_cause(const struct model *m, struct model_cause *out);
 
-/* backup_causes.c */
-
-int64_t backup_count_problems(const struct model *m);
-int backup_describe_problems(const struct model *m, const struct model_reason *r,
-                             struct model_cause *out);
-enum { BACKUP_MAX_FINDINGS = 4 };
-/* Describes the topic's findings, and returns their number. Warnings precede notices. */
-int backup_health_describe(const struct model_topic *t,
-                           struct model_cause out[BACKUP_MAX_FINDINGS]);
-
 /* flood_causes.c */
 
 /* Appends "client crawler (alice at 10.0.0.7)". */
@@ -112,14 +105,6 @@ const char *client_flood_quota_command(const char *user, const char *client_id,
 /* The cause names the flood with the largest share. */
 int64_t clients_count_floods(const struct model *m);
 void clients_describe_floods(const struct model *m, struct model_cause *out);
-
-/* connect_causes.c */
-
-int64_t connect_count_unavailable(const struct model *m);
-void connect_describe_unavailable(const struct model *m, struct model_cause *out);
-int64_t connect_count_failed(const struct model *m);
-int connect_describe_failed(const struct model *m, const struct model_reason *r,
-                            struct model_cause *out);
 
 /* damage_causes.c */
 
@@ -157,15 +142,6 @@ bool loop_is_full(const struct model *m, int32_t node);
 /* The nodes that the same clients fill share a cause. */
 int loop_describe_causes(const struct model *m, const struct model_reason *r,
                          struct model_cause *out);
-
-/* mirror_causes.c */
-
-static inline bool mirror_is_reason(enum model_reason_id id)
-{
-    return (id >= MODEL_REASON_MIRROR_SILENT && id <= MODEL_REASON_MIRROR_BEHIND) ||
-           id == MODEL_REASON_MIRROR_NOTICE;
-}
-void mirror_describe_cause(const struct model *m, struct model_cause *cause);
 
 /* set_aside_causes.c */
 

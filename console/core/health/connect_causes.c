@@ -1,16 +1,14 @@
 /* Describes unavailable Connect clusters and failed connectors. */
-#include "console/core/health/condition_causes.h"
-
 #include "console/base/advice.h"
 #include "console/core/snapshot/connect.h"
 
-int64_t connect_count_unavailable(const struct model *m)
+static int64_t connect_count_unavailable(const struct model *m)
 {
     return ARRAY_SUM(int, c, connect_of(m)->clusters, connect_of(m)->cluster_count,
                      c->error != NULL);
 }
 
-void connect_describe_unavailable(const struct model *m, struct model_cause *out)
+static void connect_describe_unavailable(const struct model *m, struct model_cause *out)
 {
     text_add(out->what, "cannot read Connect cluster%s", text_plural(connect_count_unavailable(m)));
     FOR_EACH(c, connect_of(m)->clusters, connect_of(m)->cluster_count) {
@@ -27,15 +25,16 @@ static bool connector_has_failed(const struct model_connector *c)
     return c->last_seen_ms == 0 && connector_worst_status(c)->state == CONNECT_FAILED;
 }
 
-int64_t connect_count_failed(const struct model *m)
+static int64_t connect_count_failed(const struct model *m)
 {
     return ARRAY_SUM(int, c, connect_of(m)->connectors, connect_of(m)->connector_count,
                      connector_has_failed(c));
 }
 
-int connect_describe_failed(const struct model *m, const struct model_reason *r,
-                            struct model_cause *out)
+static int connect_describe_failed(const struct model *m, const struct model_reason *r,
+                                   struct model_cause *out)
 {
+    enum { MAX_CAUSES = 5 };
     int count = 0;
     FOR_EACH_CONNECTOR(c, m) {
         if (!connector_has_failed(c)) {
@@ -46,12 +45,12 @@ int connect_describe_failed(const struct model *m, const struct model_reason *r,
         struct model_cause *cause = &out[count++];
         *cause =
             (struct model_cause){r->id, r->severity, .since_ms = r->count == 1 ? r->since_ms : 0};
-        if (count == MODEL_MAX_CONNECTOR_CAUSES && r->count > count) {
+        if (count == MAX_CAUSES && r->count > count) {
             text_add(cause->what, "%s more connectors failed", TEXT_COUNT(r->count - count + 1));
             text_add(cause->remedy, "%s", r->advice);
             break;
         }
-        cause->connector = c->id;
+        cause->subject = (struct cause_subject){"connector", c->id};
         text_add(cause->what, "%sconnector %s failed",
                  worst == &c->status ? ""
                  : failed == 1       ? TEXT_FORMAT("task %d of ", (int)worst->task)
@@ -62,3 +61,25 @@ int connect_describe_failed(const struct model *m, const struct model_reason *r,
     }
     return count;
 }
+
+/* clang-format off */
+const struct health_condition connect_conditions[] = {
+    {.after = MODEL_REASON_COMPACTION_STALLED, .order = 1,
+        .key = "connect_unavailable", .severity = MODEL_HEALTH_WARNING,
+        .what = "Connect clusters unavailable",
+        .cause = "the state of their connectors is unknown",
+        .advice = "check the workers",
+        .view = "connectors", .unfiltered = true,
+        .count = connect_count_unavailable, .describe = connect_describe_unavailable,
+        .no_alert = "Kafka Connect has its own metrics."},
+    {.after = MODEL_REASON_COMPACTION_STALLED, .order = 1,
+        .key = "connector_failed", .severity = MODEL_HEALTH_WARNING,
+        .what = "connectors failed",
+        .cause = "Kafka Connect does not restart a failed task",
+        .advice = "see: barnabas connector list",
+        .view = "connectors", .name = "failed",
+        .count = connect_count_failed, .describe_each = connect_describe_failed,
+        .no_alert = "Kafka Connect has its own metrics."},
+    {},
+};
+/* clang-format on */

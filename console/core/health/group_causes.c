@@ -3,14 +3,13 @@
 #include "console/core/health/group_progress.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
-#include "console/core/snapshot/mirrors.h"
 
 const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX])
 {
     if (o->progress == MODEL_PROGRESS_UNKNOWN) {
         return NULL;
     }
-    bool is_mirrored = mirrors_moves_offset(o) && o->progress == MODEL_KEEPS_UP;
+    bool is_mirrored = model_offset_is_copied(o) && o->progress == MODEL_KEEPS_UP;
     text_format(out, "%s", is_mirrored ? "mirrored" : model_progress_name(o->progress));
     if (o->progress == MODEL_BLOCKED) {
         text_add(out, " by txn");

@@ -16,7 +16,6 @@
 #include "console/core/snapshot/groups/deliveries.h"
 #include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_type.h"
-#include "console/core/snapshot/mirrors.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/snapshot/totals.h"
 
@@ -253,7 +252,7 @@ static struct last_activity find_last_activity(const struct facts *f)
 {
     struct last_activity last = {.consumer_ms = f->activity->empty_since_ms};
     FOR_EACH(o, f->group->offsets, f->group->offset_count) {
-        if (mirrors_moves_offset(o)) {
+        if (model_offset_is_copied(o)) {
             continue;
         }
         const struct commit_history *h = o->history;
@@ -279,8 +278,8 @@ static enum group_cause judge_absence(const struct facts *f, struct group_diagno
     }
     struct last_activity last = find_last_activity(f);
     bool has_waiting_records = g->progress == MODEL_STOPPED;
-    /* A sink connector that exists is meant to consume. */
-    bool is_missed = g->connector != NULL && has_waiting_records && g->lag_trend == MODEL_GROWING;
+    /* A group that a service runs is meant to consume. */
+    bool is_missed = g->manager != NULL && has_waiting_records && g->lag_trend == MODEL_GROWING;
     if (last.consumer_ms == 0 || f->now_ms - last.consumer_ms >= GROUP_IDLE_MS) {
         int64_t last_ms = MAX(last.consumer_ms, last.commit_ms);
         d->duration_ms = last_ms == 0 ? 0 : MAX(f->now_ms - last_ms, 1);

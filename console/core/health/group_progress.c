@@ -11,7 +11,6 @@
 #include "console/core/snapshot/groups/deliveries.h"
 #include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_type.h"
-#include "console/core/snapshot/mirrors.h"
 #include "console/core/snapshot/topology.h"
 
 enum {
@@ -512,7 +511,7 @@ static enum model_progress evaluate(const struct model_group *g, const struct mo
     if (model_known(o->end_offset) && o->committed > o->end_offset) {
         return o->ends_read_ms >= g->offsets_read_ms ? MODEL_BEYOND_END : MODEL_PROGRESS_UNKNOWN;
     }
-    if (mirrors_moves_offset(o)) {
+    if (model_offset_is_copied(o)) {
         return MODEL_KEEPS_UP; /* Only the mirror's source can tell how its consumers are doing. */
     }
     if (model_below_log_start(o) && !group_type_of(g)->has_share_state) {

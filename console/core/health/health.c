@@ -3,6 +3,7 @@
 #include "console/core/health/health_conditions.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/healing.h"
+#include "console/core/snapshot/parts.h"
 
 const char *model_reason_name(enum model_reason_id id)
 {
@@ -78,8 +79,8 @@ static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_
             if (is_healthy(p)) {
                 continue;
             }
-            for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
-                counts[id] += model_reason_of_partition((enum model_reason_id)id, p);
+            HEALTH_EACH(id) {
+                counts[id] += model_reason_of_partition(id, p);
             }
         }
     }
@@ -93,27 +94,26 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
     if (was_read(m, MODEL_CLUSTER)) {
         count_partitions(m, counts);
     }
-    for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
-        enum model_reason_id reason = (enum model_reason_id)id;
-        const struct health_condition *c = health_condition_of(reason);
+    HEALTH_EACH(id) {
+        const struct health_condition *c = health_condition_of(id);
         counts[id] += c->count != NULL ? c->count(m) : 0;
         counts[id] +=
             ARRAY_SUM(int64_t, r, m->reports, m->report_count, health_report_applies(m, r, c));
-        counts[id] += c->count_of != NULL ? c->count_of(m, reason) : 0;
+        counts[id] += c->count_of != NULL ? c->count_of(m, id) : 0;
         for (int i = 0; c->of_topic != NULL && i < m->topic_count; i++) {
             counts[id] += c->of_topic(&m->topics[i]);
         }
         for (int i = 0; i < m->broker_count; i++) {
-            counts[id] += model_reason_of_broker(reason, &m->brokers[i]);
+            counts[id] += model_reason_of_broker(id, &m->brokers[i]);
             for (int j = 0; j < m->brokers[i].dir_count; j++) {
-                counts[id] += model_reason_of_dir(reason, &m->brokers[i].dirs[j]);
+                counts[id] += model_reason_of_dir(id, &m->brokers[i].dirs[j]);
             }
         }
         for (int i = 0; c->of_group != NULL && i < m->group_count; i++) {
             counts[id] += c->of_group(&m->groups[i]);
         }
         for (int i = 0; i < m->quorum.node_count; i++) {
-            counts[id] += model_reason_of_voter(reason, m, &m->quorum.nodes[i]);
+            counts[id] += model_reason_of_voter(id, m, &m->quorum.nodes[i]);
         }
     }
 }
@@ -159,20 +159,16 @@ char *model_reason_text(const struct model_reason *r, char *out, size_t size)
 
 static int add_unread(const struct model *m, struct model_reason *out)
 {
-    static const char *const unread_messages[MODEL_PART_COUNT] = {
-        [MODEL_CLUSTER] = "waiting for metadata",
-        [MODEL_CONFIGS] = "waiting for configs",
-        [MODEL_QUORUM] = "no quorum status yet"};
     int count = 0;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         const struct model_part *p = &m->parts[i];
+        const struct part_info *info = part_info_of((enum model_part_id)i);
         /* Suppress two redundant "data unavailable" warnings: for topic configs when there are no
          * topics, and for metadata when the cluster is already reported as unreachable. */
         bool skip = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
                     (i == MODEL_CLUSTER && m->unreachable_ms != 0);
-        const char *what = p->error != NULL ? p->error : unread_messages[i];
-        if (p->state != MODEL_READ && !skip && what != NULL && i != MODEL_HEALING &&
-            i != MODEL_RESTORES && i != MODEL_CONNECT && (MODEL_SECURITY_PARTS >> i & 1) == 0) {
+        const char *what = p->error != NULL ? p->error : info->unread_text;
+        if (p->state != MODEL_READ && !skip && what != NULL && info->is_checked) {
             bool denied = p->state == MODEL_UNAUTHORIZED;
             out[count++] = (struct model_reason){
                 .id = MODEL_REASON_UNREAD,
@@ -216,10 +212,10 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
                                              .advice = c->advice};
     }
     bool no_quorum = model_quorum_is_lost(m);
-    for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
+    HEALTH_EACH(id) {
         if (counts[id] > 0 || (id == MODEL_REASON_NO_QUORUM && no_quorum)) {
-            const struct health_condition *c = health_condition_of((enum model_reason_id)id);
-            out[count] = (struct model_reason){.id = (enum model_reason_id)id,
+            const struct health_condition *c = health_condition_of(id);
+            out[count] = (struct model_reason){.id = id,
                                                .severity = c->severity,
                                                .count = counts[id],
                                                .since_ms = m->since_ms[id],
@@ -241,7 +237,7 @@ bool model_health_is_denied(const struct model *m)
 
 enum model_health model_evaluate_health(const struct model *m)
 {
-    return model_evaluate_health_without(m, MODEL_REASON_COUNT);
+    return model_evaluate_health_without(m, MODEL_REASON_UNREAD);
 }
 
 enum model_health model_evaluate_health_without(const struct model *m, enum model_reason_id ignored)
@@ -254,7 +250,9 @@ enum model_health model_evaluate_health_without(const struct model *m, enum mode
     int count = model_reasons(m, reasons);
     bool unresponsive = false;
     FOR_EACH(reason, reasons, count) {
-        worst = reason->id < ignored && reason->severity > worst ? reason->severity : worst;
+        if (health_precedes(reason->id, ignored)) {
+            worst = MAX(worst, reason->severity);
+        }
         unresponsive = unresponsive || reason->id == MODEL_REASON_UNRESPONSIVE;
     }
     /* Without a controller, brokers serve stale metadata that can hide failures. If the quorum may

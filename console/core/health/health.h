@@ -14,6 +14,14 @@ enum {
         1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
 };
 
+/* Returns the condition that follows `id` in the order of severity, including those of features, or
+ * MODEL_REASON_NONE after the last. */
+enum model_reason_id health_next(enum model_reason_id id);
+bool health_precedes(enum model_reason_id a, enum model_reason_id b);
+#define HEALTH_EACH(id)                                                                            \
+    for (enum model_reason_id id = MODEL_REASON_UNREACHABLE; id != MODEL_REASON_NONE;              \
+         id = health_next(id))
+
 /* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
  * data that could reveal one is missing. */
 enum model_health model_evaluate_health(const struct model *m);

@@ -5,6 +5,7 @@
 #include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
 #include "console/base/time_format.h"
+#include "console/core/feature.h"
 #include "console/core/health/client_failures.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/health/planned_outage_causes.h"
@@ -12,7 +13,6 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/healing.h"
-#include "console/core/snapshot/mirrors.h"
 #include "console/core/snapshot/planned_outages.h"
 #include "console/core/snapshot/policy_usage.h"
 #include "console/core/snapshot/security.h"
@@ -24,28 +24,12 @@
 #define NUMBER(macro)        QUOTE(macro)
 #define MINUTES(macro)       QUOTE(macro) "m"
 #define SHARE_DISCARDS       "barnabas_share_group_records_total{event=\"discarded\"}"
-#define MIRROR_TOPICS(state) "max by (job) (barnabas_mirror_topics{state=\"" state "\"}) > 0"
 #define SHARE_RECORDS(event)                                                                       \
     "sum by (job, group) (increase(barnabas_share_group_records_total{event=\"" event "\"}[5m]))"
-
-/* Defines the function `name`, which tests whether `condition` holds for `item`. */
-#define DEFINE_TEST(name, type, item, condition)                                                   \
-    static bool name(const struct type *item)                                                      \
-    {                                                                                              \
-        return condition;                                                                          \
-    }                                                                                              \
-    struct type
 
 DEFINE_TEST(is_offline, model_partition, p, model_partition_fault(p) == MODEL_OFFLINE);
 DEFINE_TEST(has_acks_one_at_risk, model_topic, t, t->has_acks_one_at_risk);
 DEFINE_TEST(is_under_min_isr, model_partition, p, model_partition_fault(p) == MODEL_UNDER_MIN_ISR);
-DEFINE_TEST(is_mirror_silent, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_SILENT));
-DEFINE_TEST(is_mirror_stopped, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_STOPPED));
-DEFINE_TEST(is_mirror_retrying, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_RETRYING));
-DEFINE_TEST(is_mirror_incomplete, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_INCOMPLETE));
-DEFINE_TEST(is_mirror_behind, model_topic, t, mirrors_has_status(t, MIRROR_STATUS_BEHIND));
-DEFINE_TEST(has_mirror_notice, model_topic, t,
-            t->mirror != NULL && t->mirror->text != NULL && !mirrors_has_problem(t));
 
 static bool is_at_min_isr(const struct model_partition *p)
 {
@@ -349,25 +333,6 @@ static int64_t count_missing_voters(const struct model *m)
                      b->alive && model_find_voter(m, b->id) == NULL);
 }
 
-static bool lacks_backup(const struct model_topic *t)
-{
-    return t->lacks_backup;
-}
-
-static void describe_missing_backups(const struct model *m, struct model_cause *out)
-{
-    const struct model_topic *first = ARRAY_FIND(t, m->topics, m->topic_count, t->lacks_backup);
-    int others = ARRAY_SUM(int, t, m->topics, m->topic_count, t->lacks_backup) - 1;
-    ASSERT(first != NULL);
-    text_add(out->what, "topic %s %s no backup", first->name,
-             others > 0 ? TEXT_FORMAT("and %d more have", others) : "has");
-    text_add(out->symptoms, "other topics have one; a target of -1 says that none is wanted");
-    text_format(out->remedy, "run: %s",
-                others > 0 ? "barnabas cluster alter remote.backup.target.ms=15m"
-                           : TEXT_FORMAT("barnabas topic alter %s remote.backup.target.ms=15m",
-                                         first->name));
-}
-
 static void describe_throttles(const struct model *m, struct model_cause *out)
 {
     const struct health_condition *condition = health_condition_of(out->reason);
@@ -384,7 +349,7 @@ static void describe_two_voters(UNUSED const struct model *m, struct model_cause
 }
 
 /* clang-format off */
-static const struct health_condition table[MODEL_REASON_COUNT] = {
+static const struct health_condition table[] = {
     [MODEL_REASON_NONE] = {
         .key = "none", .severity = MODEL_HEALTH_OK,
         .what = "",
@@ -792,37 +757,6 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "damaged segment or a missing permission. If copies are only slow, compare the "
                 "topic's traffic with `remote.log.manager.copy.max.bytes.per.second` and the "
                 "[speed of the store](tiered-storage.md#monitoring)."}},
-    [MODEL_REASON_BACKUP] = {
-        .key = "backup_problem", .severity = MODEL_HEALTH_WARNING,
-        .what = "backup problems",
-        .cause = "backups are late, damaged or stopped, or a restore is failing",
-        .advice = "see: barnabas backup describe",
-        .view = "backups", .unfiltered = true,
-        .count = backup_count_problems, .describe_each = backup_describe_problems,
-        .alerts[0] = {.name = "BarnabasBackupOverdue", .duration = "2m",
-            .expr = "barnabas_backup_overdue_partitions > 0",
-            .summary = "{{ $value }} partition(s) of {{ $labels.topic }} on "
-                "{{ $labels.instance }} miss their backup target.",
-            .runbook = "Records older than the topic's `remote.backup.target.ms` could not be "
-                "restored if all disks were lost. Producers are not affected. Check for a "
-                "failing object store, a low `remote.log.manager.copy.max.bytes.per.second`, a "
-                "damaged segment, and an open transaction, which holds back all later records. "
-                "The alert also fires during the first backup of a large topic."},
-        .alerts[1] = {.name = "BarnabasBackupUnverified", .duration = "5m",
-            .expr = "barnabas_backup_unverified_partitions > 0",
-            .summary = "The backup of {{ $value }} partition(s) of {{ $labels.topic }} is "
-                "damaged, or {{ $labels.instance }} cannot check it.",
-            .runbook = "The leader's [check of the store](backup.md#what-ok-means) has found an "
-                "object missing or damaged, or has not succeeded recently. `barnabas backup "
-                "describe` names the object or the store's error, and the remedy."},
-        .alerts[2] = {.name = "BarnabasBackupHasLostRecords", .duration = "2m",
-            .expr = "barnabas_backup_loss_partitions > 0",
-            .summary = "{{ $value }} partition(s) of {{ $labels.topic }} on "
-                "{{ $labels.instance }} have lost records that their backup still has.",
-            .runbook = "A replica that lacked backed-up records has become the leader. The "
-                "backup keeps the last restore point before that loss. `barnabas backup describe` "
-                "gives the commands that restore the point under another name, and that give it "
-                "up."}},
     [MODEL_REASON_HANGING] = {
         .key = "transaction_hanging", .severity = MODEL_HEALTH_WARNING,
         .what = "transactions hanging",
@@ -943,14 +877,6 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
             .summary = "{{ $labels.job }} has only two voters, which tolerate no failure.",
             .runbook = "[Promote a broker](setup.md#replacing-a-live-host), or [add a "
                 "voter](operations.md#removing-a-broker) by hand."}},
-    [MODEL_REASON_NO_BACKUP] = {
-        .key = "backup_missing", .severity = MODEL_HEALTH_WARNING,
-        .what = "topics without a backup",
-        .cause = "other topics have a backup target, but these were given none",
-        .advice = "set remote.backup.target.ms for them or for the cluster; -1 means no backup",
-        .view = "topics", .name = "no backup",
-        .of_topic = lacks_backup, .describe = describe_missing_backups,
-        .no_alert = "No metric has the configs of topics."},
     [MODEL_REASON_SPACE_WAIT] = {
         .key = "waiting_for_disk_space", .severity = MODEL_HEALTH_WARNING,
         .what = "disks too full for a move or restore",
@@ -995,20 +921,6 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "last run. Check the time service now: once `clock.trust.delay.ms` has passed, "
                 "data expires by the new time. [Confirm](runbooks.md#wrong-clock) a time that is "
                 "right."}},
-    [MODEL_REASON_LOST_TOPICS] = {
-        .key = "topics_lost", .severity = MODEL_HEALTH_WARNING,
-        .what = "topics lost with metadata",
-        .cause = "the metadata is older than the backup, as after a revert to a snapshot",
-        .advice = "take their ids from barnabas topic list --deleted; run backup restore ID, and "
-            "then topic purge ID",
-        .no_alert = "No metric counts them."},
-    [MODEL_REASON_INCOMPLETE_BACKUP] = {
-        .key = "deleted_backup_incomplete", .severity = MODEL_HEALTH_WARNING,
-        .what = "deleted topics not fully backed up",
-        .cause = "the last upload was not confirmed, and no complete copy is held",
-        .advice = "take their ids from barnabas topic list --deleted; restore those that you need, "
-            "and then run topic purge ID",
-        .no_alert = "No metric counts them."},
     [MODEL_REASON_OLD_CRL] = {
         .key = "revocation_list_outdated", .severity = MODEL_HEALTH_WARNING,
         .what = "revocation lists outdated",
@@ -1231,88 +1143,6 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                 "Compaction also stops at an open transaction, at damage and on a full disk. If "
                 "the cleaner is only busy, raise `log.cleaner.threads` or "
                 "`log.cleaner.io.max.bytes.per.second`."}},
-    [MODEL_REASON_MIRROR_SILENT] = {
-        .key = "mirror_silent", .severity = MODEL_HEALTH_WARNING,
-        .what = "mirror topics without reports",
-        .cause = "their mirror is down, or cannot reach this cluster",
-        .advice = "start the mirror, or read its log; see: barnabas mirror list",
-        .view = "topics", .name = "silent mirror",
-        .of_topic = is_mirror_silent, .describe = mirror_describe_cause,
-        .alerts[0] = {.name = "BarnabasMirrorSilent", .duration = "1m",
-            .expr = MIRROR_TOPICS("silent"),
-            .summary = "No mirror reports on {{ $value }} mirror topic(s).",
-            .runbook = "The topics no longer follow their source, so a failover would lose more "
-                "and more records. `barnabas mirror list` names them. Start `barnabas mirror run`, "
-                "or read its log. See [Mirrors](monitoring.md#mirrors)."}},
-    [MODEL_REASON_MIRROR_STOPPED] = {
-        .key = "mirror_stopped", .severity = MODEL_HEALTH_WARNING,
-        .what = "mirror topics stopped",
-        .cause = "the source no longer continues the copy, or its records are unusable",
-        .advice = "for the remedy, see: barnabas mirror list",
-        .view = "topics", .name = "stopped mirror",
-        .of_topic = is_mirror_stopped, .describe = mirror_describe_cause,
-        .alerts[0] = {.name = "BarnabasMirrorStopped", .duration = "1m",
-            .expr = MIRROR_TOPICS("stopped"),
-            .summary = "The mirror has stopped partitions of {{ $value }} topic(s).",
-            .runbook = "The partitions keep their records, and need an operator's decision. "
-                "`barnabas mirror list` gives the cause. See "
-                "[Mirrors](monitoring.md#mirrors)."}},
-    [MODEL_REASON_MIRROR_RETRYING] = {
-        .key = "mirror_retrying", .severity = MODEL_HEALTH_WARNING,
-        .what = "mirror topics failing",
-        .cause = "the source or this cluster fails the mirror's requests",
-        .advice = "the mirror continues once that is resolved; see: barnabas mirror list",
-        .view = "topics", .name = "failing mirror",
-        .of_topic = is_mirror_retrying, .describe = mirror_describe_cause,
-        .alerts[0] = {.name = "BarnabasMirrorRetrying", .duration = "2m",
-            .expr = MIRROR_TOPICS("retrying"),
-            .summary = "The mirror of {{ $value }} topic(s) keeps failing.",
-            .runbook = "`barnabas mirror list` shows the error, such as an unreachable source or a "
-                "missing right. The mirror continues by itself when the cause is gone. If the "
-                "source is lost, see [Mirrors](monitoring.md#mirrors)."}},
-    [MODEL_REASON_MIRROR_INCOMPLETE] = {
-        .key = "mirror_incomplete", .severity = MODEL_HEALTH_WARNING,
-        .what = "mirror topics incomplete",
-        .cause = "the copy lacks records or groups' offsets, or keeps less than its source",
-        .advice = "for the remedy, see: barnabas mirror list",
-        .view = "topics", .name = "incomplete mirror",
-        .of_topic = is_mirror_incomplete, .describe = mirror_describe_cause,
-        .alerts[0] = {.name = "BarnabasMirrorIncomplete", .duration = "1m",
-            .expr = MIRROR_TOPICS("incomplete"),
-            .summary = "{{ $value }} mirror topic(s) lack something that their source has.",
-            .runbook = "New records still arrive, but after a failover the applications would miss "
-                "older records or their groups' offsets. `barnabas mirror list` says what is "
-                "missing, and how to get it. See [Mirrors](monitoring.md#mirrors)."}},
-    [MODEL_REASON_MIRROR_BEHIND] = {
-        .key = "mirror_behind", .severity = MODEL_HEALTH_WARNING,
-        .what = "mirror topics behind",
-        .cause = "their mirror is more than 5 minutes behind the source",
-        .advice = "if the lag keeps growing, check the link and the quotas; see: barnabas mirror "
-            "list",
-        .view = "topics", .name = "lagging mirror",
-        .of_topic = is_mirror_behind, .describe = mirror_describe_cause,
-        .alerts[0] = {.name = "BarnabasMirrorBehind", .duration = "5m",
-            .expr = MIRROR_TOPICS("behind"),
-            .summary = "{{ $value }} mirror topic(s) are more than 5 minutes behind their source.",
-            .runbook = "A failover would lose those records. The mirror may be catching up after "
-                "an outage. If the lag in `barnabas mirror list` keeps growing, see "
-                "[Mirrors](monitoring.md#mirrors)."}},
-    [MODEL_REASON_CONNECT_UNAVAILABLE] = {
-        .key = "connect_unavailable", .severity = MODEL_HEALTH_WARNING,
-        .what = "Connect clusters unavailable",
-        .cause = "the state of their connectors is unknown",
-        .advice = "check the workers",
-        .view = "connectors", .unfiltered = true,
-        .count = connect_count_unavailable, .describe = connect_describe_unavailable,
-        .no_alert = "Kafka Connect has its own metrics."},
-    [MODEL_REASON_CONNECTOR_FAILED] = {
-        .key = "connector_failed", .severity = MODEL_HEALTH_WARNING,
-        .what = "connectors failed",
-        .cause = "Kafka Connect does not restart a failed task",
-        .advice = "see: barnabas connector list",
-        .view = "connectors", .name = "failed",
-        .count = connect_count_failed, .describe_each = connect_describe_failed,
-        .no_alert = "Kafka Connect has its own metrics."},
     [MODEL_REASON_GROUP_OUTAGE] = {
         .key = "group_blocked", .severity = MODEL_HEALTH_OK,
         .what = "groups blocked by an outage",
@@ -1580,14 +1410,6 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
         .view = "set-aside", .unfiltered = true,
         .count = set_aside_count_kept, .describe = set_aside_describe_cause,
         .no_alert = "The data expires by itself, and is erased when space is needed."},
-    [MODEL_REASON_MIRROR_NOTICE] = {
-        .key = "mirror_notice", .severity = MODEL_HEALTH_OK,
-        .what = "mirror topics with a notice",
-        .cause = "the mirror works, and reports something such as a setting that it holds back",
-        .advice = "see: barnabas mirror list",
-        .view = "topics", .name = "notices of mirror",
-        .of_topic = has_mirror_notice, .describe = mirror_describe_cause,
-        .no_alert = "The records are still copied."},
     [MODEL_REASON_GROUP_CATCHING_UP] = {
         .key = "group_catching_up", .severity = MODEL_HEALTH_OK,
         .what = "groups catching up",
@@ -1613,10 +1435,74 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
 };
 /* clang-format on */
 
+/* The conditions of the core and of the features, by id. */
+static struct ranked_condition {
+    const struct health_condition *row;
+    enum model_reason_id next;
+    int rank;
+} ranked[MODEL_REASON_COUNT];
+
+static void insert_condition(enum model_reason_id id, const struct health_condition *row)
+{
+    ASSERT(id < MODEL_REASON_COUNT && row->after < MODEL_REASON_UNREAD);
+    struct ranked_condition *before = &ranked[row->after];
+    while (before->next > MODEL_REASON_UNREAD && ranked[before->next].row->order <= row->order) {
+        before = &ranked[before->next];
+    }
+    ranked[id] = (struct ranked_condition){row, .next = before->next};
+    before->next = id;
+}
+
+static void rank_conditions(void)
+{
+    enum model_reason_id id = MODEL_REASON_NONE;
+    for (; id <= MODEL_REASON_UNREAD; id++) {
+        ranked[id].row = &table[id];
+        ranked[id].next = id < MODEL_REASON_UNREAD ? id + 1 : MODEL_REASON_NONE;
+    }
+    FEATURES_EACH(rows, conditions) {
+        for (const struct health_condition *row = rows; row->key != NULL; row++) {
+            insert_condition(id++, row);
+        }
+    }
+    int rank = 0;
+    for (id = MODEL_REASON_UNREACHABLE; id != MODEL_REASON_NONE; id = ranked[id].next) {
+        ranked[id].rank = ++rank;
+    }
+}
+
+static const struct ranked_condition *ranked_of(enum model_reason_id id)
+{
+    if (ranked[MODEL_REASON_NONE].row == NULL) {
+        rank_conditions();
+    }
+    ASSERT(id < MODEL_REASON_COUNT && ranked[id].row != NULL);
+    return &ranked[id];
+}
+
 const struct health_condition *health_condition_of(enum model_reason_id id)
 {
-    ASSERT((int)id >= 0 && id < MODEL_REASON_COUNT && table[id].what != NULL);
-    return &table[id];
+    return ranked_of(id)->row;
+}
+
+enum model_reason_id health_next(enum model_reason_id id)
+{
+    return ranked_of(id)->next;
+}
+
+bool health_precedes(enum model_reason_id a, enum model_reason_id b)
+{
+    return ranked_of(a)->rank < ranked_of(b)->rank;
+}
+
+enum model_reason_id health_condition_find(const char *key)
+{
+    HEALTH_EACH(id) {
+        if (strcmp(health_condition_of(id)->key, key) == 0) {
+            return id;
+        }
+    }
+    return MODEL_REASON_NONE;
 }
 
 bool health_report_applies(const struct model *m, const struct health_report *report,

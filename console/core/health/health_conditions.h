@@ -2,9 +2,10 @@
  * rules. `cluster check` and the overview read the table, and conf/monitoring/alerts.yml and the
  * end of broker/docs/monitoring.md are generated from it.
  *
- * To add a condition, add its id to enum model_reason_id and a row to health_conditions.c, and run
- * test_console_conditions with REGENERATE=1. Test its alert with a line in FAULTS of
- * tests/integration/test_prometheus.py. */
+ * To add a condition, add a row to the `conditions` of its feature, a list that ends with {}. One
+ * about Kafka's own objects that the core must name gets an id in enum model_reason_id and a row in
+ * health_conditions.c instead. Then run test_console_conditions with REGENERATE=1, and test the
+ * alert with a line in FAULTS of tests/integration/test_prometheus.py. */
 #pragma once
 
 #include "console/core/health/condition_causes.h"
@@ -21,6 +22,11 @@ struct health_alert {
 enum { HEALTH_MAX_ALERTS = 4 };
 
 struct health_condition {
+    /* A feature's condition ranks directly below the core's condition `after`. Of several there,
+     * those with a lower `order` come first, and then they keep the order of their rows. */
+    enum model_reason_id after;
+    int order;
+
     const char *key; /* Identifies the condition in JSON, alerts and recordings. Never change it. */
     enum model_health severity; /* OK means that the condition is only a notice. */
     const char *what;           /* A plural label, such as "brokers fenced". */
@@ -60,7 +66,17 @@ struct health_condition {
     bool describes_reports; /* describe_each also covers the nodes that report the condition. */
 };
 
+/* Defines the function `name`, which tests whether `condition` holds for `item`. */
+#define DEFINE_TEST(name, type, item, condition)                                                   \
+    static bool name(const struct type *item)                                                      \
+    {                                                                                              \
+        return condition;                                                                          \
+    }                                                                                              \
+    struct type
+
 const struct health_condition *health_condition_of(enum model_reason_id id);
+/* Returns the condition with this key, or MODEL_REASON_NONE. */
+enum model_reason_id health_condition_find(const char *key);
 
 /* Returns true if `report` is a current one of `c`, and adds to what the row's functions find. */
 bool health_report_applies(const struct model *m, const struct health_report *report,

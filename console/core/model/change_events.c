@@ -1,21 +1,18 @@
 /* Compares two cluster snapshots and describes the differences as events.
  *
  * Brokers, topics, groups, the quorum, and each partition's leader, ISR and replicas are compared.
- * Partition changes beyond MAX_LISTED of one kind are summarized in a single event, so that a
- * broker restart does not evict all earlier events. */
+ * Partition changes beyond EVENTS_MAX_LISTED of one kind are summarized in a single event, so that
+ * a broker restart does not evict all earlier events. */
 #include "console/core/model/change_events.h"
 
+#include "console/core/feature.h"
 #include "console/core/health/health.h"
 #include "console/core/snapshot/broker_status.h"
-#include "console/core/snapshot/connect.h"
+#include "console/core/snapshot/facts.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/snapshot/timeline.h"
-
-/* The maximum number of partition events of one kind (leader, ISR or replica change) to list per
- * poll. Further changes are summarized in one event. */
-enum { MAX_LISTED = 8 };
 
 enum change { CHANGE_LEADER, CHANGE_ISR, CHANGE_MOVE, CHANGE_KINDS };
 
@@ -30,10 +27,8 @@ struct comparison {
     enum model_health unlisted_severity[CHANGE_KINDS];
 };
 
-__attribute__((format(printf, 4, 5))) static void add_event(struct comparison *c,
-                                                            enum model_health severity,
-                                                            const char *object, const char *fmt,
-                                                            ...)
+void events_add(struct comparison *c, enum model_health severity, const char *object,
+                const char *fmt, ...)
 {
     struct model *m = c->after;
     char what[256];
@@ -73,15 +68,15 @@ static void compare_brokers(struct comparison *c)
         bool is_reported = c->has_history && (previous == NULL || !previous->alive || !b->alive);
         if (!is_reported && strcmp(broker_state(previous), broker_state(b)) != 0) {
             snprintf(name, sizeof name, "broker %d", (int)b->id);
-            add_event(c,
-                      strcmp(broker_state(b), "up") == 0 ? MODEL_HEALTH_OK : MODEL_HEALTH_WARNING,
-                      name, "%s -> %s", broker_state(previous), broker_state(b));
+            events_add(c,
+                       strcmp(broker_state(b), "up") == 0 ? MODEL_HEALTH_OK : MODEL_HEALTH_WARNING,
+                       name, "%s -> %s", broker_state(previous), broker_state(b));
         }
     }
     FOR_EACH(previous, c->before->brokers, c->before->broker_count) {
         if (model_find_broker(c->after, previous->id) == NULL) {
             snprintf(name, sizeof name, "broker %d", (int)previous->id);
-            add_event(c, MODEL_HEALTH_WARNING, name, "%s -> removed", broker_state(previous));
+            events_add(c, MODEL_HEALTH_WARNING, name, "%s -> removed", broker_state(previous));
         }
     }
 }
@@ -92,9 +87,9 @@ static void compare_slowness(struct comparison *c, const struct model_broker *b)
     const struct model_broker *previous = model_find_broker(c->before, b->id);
     bool is_slow = broker_is_slow(b, SLOW_DISK);
     if (previous != NULL && b->alive && is_slow != broker_is_slow(previous, SLOW_DISK)) {
-        add_event(c, is_slow ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK,
-                  TEXT_FORMAT("broker %d", (int)b->id), "disk is %s",
-                  is_slow ? "slow" : "no longer slow");
+        events_add(c, is_slow ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK,
+                   TEXT_FORMAT("broker %d", (int)b->id), "disk is %s",
+                   is_slow ? "slow" : "no longer slow");
     }
 }
 
@@ -125,8 +120,8 @@ static void compare_damage(struct comparison *c, const struct model_broker *b)
         for (size_t k = 0; k < sizeof counters / sizeof *counters; k++) {
             if (model_known(counters[k].old_count) &&
                 counters[k].new_count > counters[k].old_count) {
-                add_event(c, counters[k].severity, name, "%s: %s", counters[k].label,
-                          TEXT_COUNT(counters[k].new_count - counters[k].old_count));
+                events_add(c, counters[k].severity, name, "%s: %s", counters[k].label,
+                           TEXT_COUNT(counters[k].new_count - counters[k].old_count));
             }
         }
     }
@@ -168,7 +163,7 @@ static bool should_list(struct comparison *c, enum change kind, enum model_healt
     if (c->has_history && kind != CHANGE_MOVE) {
         return false;
     }
-    if (c->counts[kind]++ < MAX_LISTED) {
+    if (c->counts[kind]++ < EVENTS_MAX_LISTED) {
         return true;
     }
     c->unlisted_severity[kind] = MAX(severity, c->unlisted_severity[kind]);
@@ -193,8 +188,8 @@ static void compare_leader(struct comparison *c, const struct model_partition *p
     enum model_health severity =
         p->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK;
     if (previous->leader != p->leader && should_list(c, CHANGE_LEADER, severity)) {
-        add_event(c, severity, name, "leader %s -> %s", broker_name(previous->leader, from),
-                  broker_name(p->leader, to));
+        events_add(c, severity, name, "leader %s -> %s", broker_name(previous->leader, from),
+                   broker_name(p->leader, to));
     }
 }
 
@@ -219,14 +214,14 @@ static void compare_partition(struct comparison *c, const struct model_partition
     snprintf(name, sizeof name, "%s-%d", p->topic->name, (int)p->partition);
     compare_leader(c, previous, p, name);
     if (!same_ids(previous, p, false) && should_list(c, CHANGE_MOVE, MODEL_HEALTH_OK)) {
-        add_event(c, MODEL_HEALTH_OK, name, "replicas %s -> %s",
-                  format_replica_ids(previous, false, from), format_replica_ids(p, false, to));
+        events_add(c, MODEL_HEALTH_OK, name, "replicas %s -> %s",
+                   format_replica_ids(previous, false, from), format_replica_ids(p, false, to));
     }
     bool shrank = model_in_sync_count(p) < model_in_sync_count(previous);
     enum model_health severity = shrank ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK;
     if (!same_ids(previous, p, true) && should_list(c, CHANGE_ISR, severity)) {
-        add_event(c, severity, name, "ISR %s -> %s", format_replica_ids(previous, true, from),
-                  format_replica_ids(p, true, to));
+        events_add(c, severity, name, "ISR %s -> %s", format_replica_ids(previous, true, from),
+                   format_replica_ids(p, true, to));
     }
 }
 
@@ -244,7 +239,7 @@ static const struct model_topic *next_topic(const struct model *m, int *next, co
 static void add_topic_event(struct comparison *c, const char *topic, const char *what)
 {
     if (!c->has_requests) {
-        add_event(c, MODEL_HEALTH_OK, topic, "%s", what);
+        events_add(c, MODEL_HEALTH_OK, topic, "%s", what);
     }
 }
 
@@ -287,10 +282,10 @@ static void summarize_unlisted(struct comparison *c)
 {
     static const char *const labels[CHANGE_KINDS] = {"leader", "ISR", "replicas"};
     for (int i = 0; i < CHANGE_KINDS; i++) {
-        if (c->counts[i] > MAX_LISTED) {
-            add_event(c, c->unlisted_severity[i], "partitions",
-                      "%s more partitions changed their %s", TEXT_COUNT(c->counts[i] - MAX_LISTED),
-                      labels[i]);
+        if (c->counts[i] > EVENTS_MAX_LISTED) {
+            events_add(c, c->unlisted_severity[i], "partitions",
+                       "%s more partitions changed their %s",
+                       TEXT_COUNT(c->counts[i] - EVENTS_MAX_LISTED), labels[i]);
         }
     }
 }
@@ -303,76 +298,30 @@ static void compare_groups(struct comparison *c)
         snprintf(name, sizeof name, "group %s", g->group);
         if (previous == NULL) {
             if (c->before->parts[MODEL_GROUPS].read_ms != 0) {
-                add_event(c, MODEL_HEALTH_OK, name, "appeared");
+                events_add(c, MODEL_HEALTH_OK, name, "appeared");
             }
             continue;
         }
         if (previous->state != NULL && g->state != NULL && strcmp(previous->state, g->state) != 0) {
-            add_event(c, MODEL_HEALTH_OK, name, "%s -> %s", previous->state, g->state);
+            events_add(c, MODEL_HEALTH_OK, name, "%s -> %s", previous->state, g->state);
         }
         if (previous->members_state == MODEL_READ && g->members_state == MODEL_READ &&
             previous->member_count != g->member_count) {
-            add_event(c, MODEL_HEALTH_OK, name, "members %d -> %d", previous->member_count,
-                      g->member_count);
+            events_add(c, MODEL_HEALTH_OK, name, "members %d -> %d", previous->member_count,
+                       g->member_count);
         }
         enum group_cause cause = group_diagnosis_of(g)->cause;
         if (group_diagnosis_of(previous)->cause != cause && cause != GROUP_CAUSE_MAY_BE_STUCK &&
             model_reason_of_group(MODEL_REASON_GROUP_BEHIND, g)) {
-            add_event(c, MODEL_HEALTH_WARNING, name, "%s",
-                      cause == GROUP_CAUSE_STUCK ? model_progress_name(g->progress)
-                                                 : group_diagnosis_name(cause));
+            events_add(c, MODEL_HEALTH_WARNING, name, "%s",
+                       cause == GROUP_CAUSE_STUCK ? model_progress_name(g->progress)
+                                                  : group_diagnosis_name(cause));
         }
     }
     for (int i = 0; i < c->before->group_count; i++) {
         if (model_find_group(c->after, c->before->groups[i].group) == NULL) {
             snprintf(name, sizeof name, "group %s", c->before->groups[i].group);
-            add_event(c, MODEL_HEALTH_OK, name, "deleted");
-        }
-    }
-}
-
-/* Returns "absent" for NULL. An event is not redacted, so it has no part of a trace. */
-static const char *connector_state(const struct model_connector *c, char out[TEXT_MAX])
-{
-    int failed = c == NULL ? 0 : connector_count_tasks(c, CONNECT_FAILED);
-    return c == NULL    ? "absent"
-           : failed > 0 ? text_format(out, "%d task%s FAILED", failed, text_plural(failed))
-                        : connect_state_names[connector_worst_status(c)->state];
-}
-
-static void compare_connect(struct comparison *c)
-{
-    const struct model_connect *before = connect_of(c->before);
-    int counts[2] = {0}; /* Other changes must not displace the failures, which are second. */
-    for (int i = 0; i < MIN(before->cluster_count, connect_of(c->after)->cluster_count); i++) {
-        const struct connect_cluster *now = &connect_of(c->after)->clusters[i];
-        if ((now->error != NULL) != (before->clusters[i].error != NULL)) {
-            add_event(c, now->error != NULL ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK,
-                      TEXT_FORMAT("connect %s", now->name),
-                      now->error != NULL ? "unavailable" : "available");
-        }
-    }
-    FOR_EACH_CONNECTOR(now, c->after) {
-        const char *from = connector_state(connector_find(c->before, now->id), TEXT_BUFFER);
-        const char *to = connector_state(now, TEXT_BUFFER);
-        bool has_failed = connector_worst_status(now)->state == CONNECT_FAILED;
-        if (strcmp(from, to) != 0 &&
-            ARRAY_ANY(old, before->clusters, before->cluster_count,
-                      old->read_ms != 0 && str_equal(old->name, now->cluster)) &&
-            counts[has_failed]++ < MAX_LISTED) {
-            add_event(c, has_failed ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK,
-                      TEXT_FORMAT("connector %s", now->id), "%s -> %s", from, to);
-        }
-    }
-    FOR_EACH_CONNECTOR(old, c->before) {
-        if (connector_find(c->after, old->id) == NULL && counts[0]++ < MAX_LISTED) {
-            add_event(c, MODEL_HEALTH_OK, TEXT_FORMAT("connector %s", old->id), "deleted");
-        }
-    }
-    for (int i = 0; i < 2; i++) {
-        if (counts[i] > MAX_LISTED) {
-            add_event(c, i == 1 ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, "other connectors",
-                      "%d more %s", counts[i] - MAX_LISTED, i == 1 ? "failed" : "changed");
+            events_add(c, MODEL_HEALTH_OK, name, "deleted");
         }
     }
 }
@@ -385,9 +334,9 @@ static void compare_quorum(struct comparison *c)
     char to[16];
     if (!c->has_history && c->before->parts[MODEL_QUORUM].read_ms != 0 &&
         previous->leader != q->leader) {
-        add_event(c, q->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK,
-                  "quorum", "leader %s -> %s", broker_name(previous->leader, from),
-                  broker_name(q->leader, to));
+        events_add(c, q->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK,
+                   "quorum", "leader %s -> %s", broker_name(previous->leader, from),
+                   broker_name(q->leader, to));
     }
 }
 
@@ -410,6 +359,10 @@ void events_compare(const struct model *before, struct model *draft)
         compare_topics(&c);
     }
     summarize_unlisted(&c);
-    compare_connect(&c);
+    FEATURES_EACH(facts, facts) {
+        if (facts->compare != NULL) {
+            facts->compare(&c, before, draft);
+        }
+    }
     compare_groups(&c);
 }

@@ -1,11 +1,13 @@
 #include "console/core/model/derive.h"
 
 #include "common/base/crc32c.h"
+#include "console/core/feature.h"
 #include "console/core/health/follower_lag.h"
 #include "console/core/health/group_judge.h"
 #include "console/core/health/group_outage.h"
 #include "console/core/health/health.h"
 #include "console/core/prediction/outage.h"
+#include "console/core/snapshot/facts.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_type.h"
@@ -125,17 +127,6 @@ static void flag_idle_brokers(struct model *m)
     }
 }
 
-/* A tiered topic is backed up to its last uploaded segment even without a target. */
-static void flag_missing_backups(struct model *m)
-{
-    bool has_backups =
-        ARRAY_ANY(t, m->topics, m->topic_count, t->backup_choice == BACKUP_CHOICE_ON);
-    FOR_EACH_MUTABLE(t, m->topics, m->topic_count) {
-        t->lacks_backup =
-            has_backups && t->backup_choice == BACKUP_CHOICE_UNSET && !t->internal && !t->is_tiered;
-    }
-}
-
 /* The settings are compared again, so that the notice ends as soon as they have been corrected. */
 static void flag_acks_one_topics(struct model *m)
 {
@@ -222,6 +213,15 @@ static void flag_min_isr_caps(struct model *draft)
     }
 }
 
+static void derive_features(struct model *draft)
+{
+    FEATURES_EACH(facts, facts) {
+        if (facts->derive != NULL) {
+            facts->derive(draft);
+        }
+    }
+}
+
 void model_derive(struct model *draft)
 {
     ASSERT(!draft->frozen && draft->refs == 1);
@@ -261,7 +261,6 @@ void model_derive(struct model *draft)
     }
     flag_idle_brokers(draft);
     flag_internal_topics(draft);
-    flag_missing_backups(draft);
     flag_acks_one_topics(draft);
     for (int i = 0; i < draft->group_count; i++) {
         derive_group(draft, &draft->groups[i]);
@@ -274,6 +273,7 @@ void model_derive(struct model *draft)
     FOR_EACH_MUTABLE(v, draft->quorum.nodes, draft->quorum.node_count) {
         v->lag = model_lag_behind(leader_end, v->end_offset);
     }
+    derive_features(draft);
     draft->derived = true;
 }
 

@@ -23,8 +23,6 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/lag_history.h"
 #include "console/core/snapshot/shared_topics.h"
-#include "console/core/snapshot/storage/backup.h"
-#include "console/core/snapshot/storage/backup_health.h"
 #include "console/core/snapshot/storage/tiering.h"
 #include "console/core/snapshot/throughput.h"
 #include "console/core/snapshot/totals.h"
@@ -453,11 +451,10 @@ static void update_partition(struct trends *h, struct model *m, struct model_par
 /* Returns true if update_partition() has no further effect until the partition changes. */
 static bool is_idle(const struct model_partition *p, const struct model_partition *before)
 {
-    bool idle =
-        before != NULL && before->sampled_ms != p->sampled_ms && p->rate_milli == 0 &&
-        p->bytes_in_per_s == 0 && p->bytes_out_per_s == 0 && tiering_of(p)->failure.since_ms == 0 &&
-        (p->backup == NULL || p->backup->exposed_since_ms == 0) && backup_health_is_quiet(p) &&
-        model_known(p->stable_offset) && p->stable_offset == reported_end_of(p);
+    bool idle = before != NULL && before->sampled_ms != p->sampled_ms && p->rate_milli == 0 &&
+                p->bytes_in_per_s == 0 && p->bytes_out_per_s == 0 &&
+                tiering_of(p)->failure.since_ms == 0 && !p->needs_attention &&
+                model_known(p->stable_offset) && p->stable_offset == reported_end_of(p);
     FOR_EACH(r, p->replicas, p->replica_count) {
         idle = idle && r->reported && r->in_sync && !r->adding && !r->removing &&
                (r->broker == p->leader || (r->caught_up && r->progress == NULL));

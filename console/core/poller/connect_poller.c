@@ -3,6 +3,7 @@
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 #include "console/client/config/connect_config.h"
+#include "console/core/poller/poller.h"
 #include "console/core/poller/responses/connect.h"
 #include "console/core/snapshot/fields.h"
 
@@ -51,12 +52,8 @@ struct connect_source {
 };
 
 struct connect_poller {
-    uv_loop_t *loop;
-    const struct settings *settings;
-    int64_t request_ms;
-    void (*changed)(void *ctx);
-    void *ctx;
-    enum connect_detail detail;
+    struct service_options options;
+    int detail;
     char *connector;
     bool is_shown;
     struct connect_source sources[CONNECT_MAX_CLUSTERS];
@@ -87,7 +84,7 @@ static void parse_source(struct connect_source *s)
 static void on_connect_listing(struct connect_source *s, UNUSED const char *name,
                                const struct rest_response *r)
 {
-    s->listed_ms = uv_now(s->poller->loop);
+    s->listed_ms = uv_now(s->poller->options.loop);
     s->listing_bytes = r->error == ERR_TOO_LARGE ? 2 * CONNECT_MAX_BYTES : r->body_bytes;
     if (r->error != ERR_NONE) {
         LOCAL_ARENA(arena);
@@ -167,7 +164,7 @@ static void on_connect_detail(struct connect_source *s, UNUSED const char *name,
 static bool wants_topics_of(const struct connect_source *s, const struct model_connector *c)
 {
     return !c->has_topics &&
-           (s->poller->detail == CONNECT_TOPICS ||
+           (s->poller->detail == SERVICE_TOPICS ||
             (s->poller->detail == CONNECT_CONFIG && str_equal(c->name, s->listing.described)));
 }
 
@@ -183,7 +180,7 @@ static const char *next_connect_request(struct connect_source *s, struct connect
                    : arena_printf(arena, "/connectors/%s/offsets",
                                   rest_escape(arena, s->listing.described));
     }
-    if (uv_now(s->poller->loop) - s->listed_ms >= (uint64_t)s->poller->request_ms) {
+    if (uv_now(s->poller->options.loop) - s->listed_ms >= (uint64_t)s->poller->options.request_ms) {
         return NULL; /* The rest waits, so that a slow worker's states stay current. */
     }
     JSON_FOR_EACH_KEY(key, s->listing.types) {
@@ -250,7 +247,7 @@ static void on_connect_response(void *ctx, const struct rest_response *r)
     }
     if (source_is_idle(s) && (!s->is_loaded || (s->has_changed && s->poller->is_shown))) {
         s->is_loaded = true;
-        s->poller->changed(s->poller->ctx);
+        s->poller->options.changed(s->poller->options.ctx);
     }
 }
 
@@ -258,11 +255,11 @@ static void change_connect_detail(struct connect_poller *p, const struct poll_sc
 {
     struct connect_endpoint endpoint = {0};
     mem_free(p->connector);
-    p->connector = scope->connector == NULL ? NULL : mem_strdup(scope->connector);
-    p->detail = scope->connect_detail;
-    const char *name = p->connector == NULL
-                           ? NULL
-                           : connect_config_resolve(p->settings, p->connector, &endpoint, NULL);
+    p->connector = scope->service_subject == NULL ? NULL : mem_strdup(scope->service_subject);
+    p->detail = scope->service_detail;
+    const char *name = p->connector == NULL ? NULL
+                                            : connect_config_resolve(p->options.settings,
+                                                                     p->connector, &endpoint, NULL);
     FOR_EACH_MUTABLE(s, p->sources, p->count) {
         s->listing.described = str_equal(endpoint.name, s->endpoint.name) ? name : NULL;
         s->is_loaded = false;
@@ -276,16 +273,18 @@ static void change_connect_detail(struct connect_poller *p, const struct poll_sc
     }
 }
 
-void connect_poller_start(struct connect_poller *p, const struct poll_scope *scope)
+static void start_poll(void *poller, const struct poll_scope *scope)
 {
-    if (scope->connect_detail != p->detail || !str_equal(scope->connector, p->connector)) {
+    struct connect_poller *p = poller;
+    if (scope->service_detail != p->detail || !str_equal(scope->service_subject, p->connector)) {
         change_connect_detail(p, scope);
     }
     p->is_shown = (scope->parts >> MODEL_CONNECT & 1) != 0;
     FOR_EACH_MUTABLE(s, p->sources, p->count) {
         uint64_t gap_ms =
             s->listing_bytes / CONNECT_BYTES_PER_MS + (p->is_shown ? 0 : CONNECT_BACKGROUND_MS);
-        if (source_is_idle(s) && (!s->is_loaded || uv_now(p->loop) >= s->listed_ms + gap_ms)) {
+        if (source_is_idle(s) &&
+            (!s->is_loaded || uv_now(p->options.loop) >= s->listed_ms + gap_ms)) {
             s->has_changed = s->has_retried = false;
             s->calls[0].handle = on_connect_listing;
             send_connect_call(s, s->calls, CONNECT_LISTING_PATH);
@@ -299,9 +298,10 @@ static bool source_is_needed(const struct connect_source *s)
     return s->poller->connector == NULL || s->listing.described != NULL;
 }
 
-bool connect_poller_is_loading(const struct connect_poller *p)
+static bool is_loading(const void *poller)
 {
-    return p != NULL && ARRAY_ANY(s, p->sources, p->count, !s->is_loaded && source_is_needed(s));
+    const struct connect_poller *p = poller;
+    return ARRAY_ANY(s, p->sources, p->count, !s->is_loaded && source_is_needed(s));
 }
 
 /* Keeps the first error, unless that is only a refusal. `error` may be empty. */
@@ -357,8 +357,9 @@ static void merge_source(const struct connect_source *s, struct model *draft,
     }
 }
 
-void connect_poller_apply(const struct connect_poller *p, struct model *draft, bool is_final)
+static void apply_results(const void *poller, struct model *draft, bool is_final)
 {
+    const struct connect_poller *p = poller;
     LOCAL_ARENA(arena);
     struct connect_cluster clusters[CONNECT_MAX_CLUSTERS];
     struct model_connect all = {.clusters = clusters};
@@ -378,42 +379,33 @@ void connect_poller_apply(const struct connect_poller *p, struct model *draft, b
         merge_source(s, draft, &all, &arena);
     }
     ARRAY_SORT(all.connectors, all.connector_count, connector_compare);
-    draft->connect = arena_dup(&draft->arena, &all, sizeof all);
-    fields_copy(&draft->arena, &connect_fields, draft->connect);
-    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
-        g->connector = NULL;
-    }
-    FOR_EACH_CONNECTOR(c, draft) {
-        struct model_group *g = c->group == NULL ? NULL : model_find_group(draft, c->group);
-        if (g != NULL) {
-            g->connector = c->id;
-        }
-    }
+    connect_facts_of(draft)->polled = arena_dup(&draft->arena, &all, sizeof all);
+    fields_copy(&draft->arena, &connect_fields, connect_facts_of(draft)->polled);
+    draft->awaits_services |=
+        ARRAY_ANY(c, clusters, all.cluster_count, c->read_ms == 0 && c->error == NULL);
+    connect_derive(draft); /* The last results arrive after model_derive(). */
 }
 
-struct connect_poller *connect_poller_new(struct uv_loop_s *loop, const struct settings *settings,
-                                          int64_t request_ms, void (*changed)(void *ctx), void *ctx)
+static void *open_poller(const struct service_options *o)
 {
     struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
-    struct connect_poller *p = MEM_NEW(struct connect_poller, loop, settings, request_ms, changed,
-                                       ctx, .count = connect_config_list(settings, endpoints));
+    struct connect_poller *p =
+        MEM_NEW(struct connect_poller, *o, .count = connect_config_list(o->settings, endpoints));
     FOR_EACH_MUTABLE(s, p->sources, p->count) {
         s->poller = p;
         s->endpoint = endpoints[s - p->sources];
         s->listing = (struct connect_listing){s->endpoint.name, .types = json_object()};
         s->topics = json_object();
-        s->client = rest_client_new(loop, &(struct rest_options){"Kafka Connect", settings,
-                                                                 s->endpoint.prefix,
-                                                                 .timeout_ms = request_ms});
+        s->client = rest_client_new(o->loop, &(struct rest_options){"Kafka Connect", o->settings,
+                                                                    s->endpoint.prefix,
+                                                                    .timeout_ms = o->request_ms});
     }
     return p;
 }
 
-void connect_poller_free(struct connect_poller *p)
+static void close_poller(void *poller)
 {
-    if (p == NULL) {
-        return;
-    }
+    struct connect_poller *p = poller;
     FOR_EACH_MUTABLE(s, p->sources, p->count) {
         rest_client_free(s->client);
         json_decref(s->listing.body);
@@ -425,3 +417,25 @@ void connect_poller_free(struct connect_poller *p)
     mem_free(p->connector);
     mem_free(p);
 }
+
+static bool is_configured(const struct settings *s, const char *connector, struct err_text *text)
+{
+    struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
+    if (connector != NULL) {
+        return connect_config_resolve(s, connector, endpoints, text) != NULL;
+    }
+    return connect_config_list(s, endpoints) > 0 ||
+           ERR_FAIL(text, false, CONNECT_UNCONFIGURED_TEXT);
+}
+
+static const struct service_ops service = {
+    .part = MODEL_CONNECT,
+    .is_configured = is_configured,
+    .open = open_poller,
+    .close = close_poller,
+    .start = start_poll,
+    .is_loading = is_loading,
+    .apply = apply_results,
+};
+
+const struct feature_polling connect_polling = {.service = &service};

@@ -7,6 +7,7 @@
 #include "common/wire/messages/describe_log_dirs.h"
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
+#include "console/core/feature.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/set_aside.h"
 #include "console/core/snapshot/freshness.h"
@@ -35,13 +36,19 @@ static void send_configs(struct poll *p, int first, int count)
                                wire_str("unclean.leader.election.enable"),
                                wire_str("acks.one.early.response"),
                                wire_str("remote.storage.enable"),
-                               wire_str("remote.backup.target.ms"),
-                               wire_str("remote.log.delete.on.disable"),
                                wire_str(cleanup_setting_names[CLEANUP_POLICY]),
                                wire_str(cleanup_setting_names[CLEANUP_MS]),
                                wire_str(cleanup_setting_names[CLEANUP_BYTES])};
-    enum { KEY_COUNT = ARRAY_LENGTH(names) };
-    struct wire_str *keys = arena_dup(&c->arena, names, sizeof names);
+    LOCAL_BYTES(all);
+    bytes_append(&all, names, sizeof names);
+    FEATURES_EACH(polling, polling) {
+        for (const char *const *key = polling->topic_settings; key != NULL && *key != NULL; key++) {
+            struct wire_str name = wire_str(*key);
+            bytes_append(&all, &name, sizeof name);
+        }
+    }
+    struct wire_str *keys = arena_dup(&c->arena, all.data, all.size);
+    int32_t key_count = (int32_t)(all.size / sizeof *keys);
     r->include_own_settings = p->scope.topic_settings;
     ITEMS_NEW(&c->arena, r->resources, count);
     for (int i = 0; i < count; i++) {
@@ -49,7 +56,7 @@ static void send_configs(struct poll *p, int first, int count)
         r->resources.items[i].resource_type = CONFIG_RESOURCE_TOPIC;
         r->resources.items[i].resource_name = wire_str(name);
         r->resources.items[i].configuration_keys.items = keys;
-        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : KEY_COUNT;
+        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : key_count;
     }
     poll_call_send(c, 1);
 }

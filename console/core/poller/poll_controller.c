@@ -7,17 +7,14 @@
  * The quorum counts as lost after POLL_QUORUM_LOST_MS without a response from a leader. */
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_quorum.h"
-#include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/describe_self_healing.h"
 #include "common/wire/messages/list_partition_reassignments.h"
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/outage_marks.h"
-#include "console/core/poller/responses/tiering.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/healing.h"
-#include "console/core/snapshot/storage/backup.h"
 
 static void choose_forwarder(struct poll *p)
 {
@@ -170,38 +167,6 @@ static void request_healing(struct poll *p)
     poll_call_send(c, 0);
 }
 
-static void on_restores(struct call *c, const void *response)
-{
-    const struct describe_restores_response *r = response;
-    apply_part_status(c->poll->draft, MODEL_RESTORES, c->api->name, r->error_code, clock_ms());
-    apply_restores(c->poll->draft, r);
-}
-
-static void on_restores_failed(struct call *c, enum err error)
-{
-    c->poll->draft->parts[MODEL_RESTORES] =
-        error == ERR_UNSUPPORTED
-            ? (struct model_part){.error = BACKUP_UNSUPPORTED_TEXT, .is_unsupported = true}
-            : (struct model_part){MODEL_FAILED, .error = "DescribeRestores: no response"};
-}
-
-/* The health needs the restores only now and then. A broker answers from its own metadata. */
-static void request_restores(struct poll *p)
-{
-    enum { EVERY_POLLS = 15 };
-    const struct model_part *part = &p->draft->parts[MODEL_RESTORES];
-    bool is_due = p->round % EVERY_POLLS == 0 || (part->read_ms == 0 && part->error == NULL);
-    if (poll_part_in_scope(p, MODEL_RESTORES) ||
-        (is_due && poll_part_in_scope(p, MODEL_QUORUM) && !p->scope.standard_apis)) {
-        struct call *c =
-            poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_RESTORES, MODEL_RESTORES, on_restores);
-        c->optional = true;
-        c->failed = on_restores_failed;
-        c->destination = p->forwarder;
-        poll_call_send(c, 0);
-    }
-}
-
 /* Reads controller.quorum.voters, for a console that starts when the quorum is already lost. */
 static void on_static_voters(struct call *c, const void *response)
 {
@@ -233,7 +198,6 @@ void poll_request_from_controller(struct poll *p)
     } else {
         request_outage_quotas(p);
     }
-    request_restores(p);
 }
 
 void poll_detect_quorum_loss(struct poll *p)

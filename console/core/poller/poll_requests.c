@@ -6,6 +6,7 @@
 #include "common/wire/messages/metadata.h"
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
+#include "console/core/feature.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/links.h"
 #include "console/core/snapshot/policy_usage.h"
@@ -227,4 +228,9 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         UNREACHABLE("invalid poll stage");
     }
     poll_request_transactions(p, stage);
+    FEATURES_EACH(polling, polling) {
+        if (polling->request != NULL) {
+            polling->request(p, stage);
+        }
+    }
 }

@@ -64,6 +64,6 @@ void poll_scope_free(struct poll_scope *w)
     free_names(w->partitions, w->partition_count);
     free_names(w->groups, w->group_count);
     free_names(w->lookups, w->lookup_count);
-    mem_free(w->connector);
+    mem_free(w->service_subject);
     memset(w, 0, sizeof *w);
 }

@@ -10,10 +10,10 @@
 #include "common/wire/statistics.h"
 #include "console/base/clock.h"
 #include "console/client/config/connection_options.h"
+#include "console/core/feature.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/broker_statistics.h"
 #include "console/core/poller/responses/groups.h"
-#include "console/core/poller/responses/mirrors.h"
 #include "console/core/poller/responses/numbers.h"
 #include "console/core/poller/responses/statistics.h"
 #include "console/core/snapshot/broker_status.h"
@@ -116,20 +116,18 @@ static int32_t wanted_sections(const struct poll *p)
      * those wait for their turn, so the groups must take turns too. */
     bool is_mixed =
         ARRAY_ANY(source, p->statistics.sources, p->statistics.source_count, source->is_refused);
-    /* The state of a backup depends on the broker that writes the cluster's description. */
-    bool shows_backups =
-        poll_part_in_scope(p, MODEL_RESTORES) && poll_part_in_scope(p, MODEL_OFFSETS);
     int32_t sections =
-        poll_part_in_scope(p, MODEL_LOG_DIRS) || shows_backups || p->scope.history != NULL
-            ? STATISTICS_BROKER
-            : 0;
+        poll_part_in_scope(p, MODEL_LOG_DIRS) || p->scope.history != NULL ? STATISTICS_BROKER : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) ? STATISTICS_DELIVERIES : 0;
     sections |=
         poll_part_in_scope(p, MODEL_MEMBERS) || p->scope.restart_safety ? STATISTICS_CLIENTS : 0;
-    sections |= (sections & (STATISTICS_BROKER | STATISTICS_PARTITIONS)) ? STATISTICS_MIRRORS : 0;
-    return sections;
+    int32_t further = 0;
+    FEATURES_EACH(polling, polling) {
+        further |= polling->choose_sections != NULL ? polling->choose_sections(p, sections) : 0;
+    }
+    return sections | further;
 }
 
 static void note_versions(struct poll *p, struct statistics_source *s,
@@ -204,7 +202,7 @@ void poll_request_controller_conditions(struct poll *p)
     }
 }
 
-/* Applies one page. A new section of the response is added here and in wanted_sections(). */
+/* Applies one page. */
 static void apply_sections(struct poll *p, struct statistics_source *s, struct model_broker *b,
                            const struct describe_statistics_response *r, int64_t now_ms)
 {
@@ -225,8 +223,11 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
         }
         s->missed_round = p->round;
     }
-    if (r->mirrors != NULL && !r->has_more) {
-        apply_mirror_statistics(p->draft, r->mirrors, now_ms);
+    FEATURES_EACH(polling, polling) {
+        if (polling->read_statistics != NULL) {
+            polling->read_statistics(&(struct statistics_page){p->draft, b, r->uptime_ms, now_ms},
+                                     r);
+        }
     }
     apply_group_statistics(p->draft, b->id, r, now_ms);
     delivery_tracker_apply(&p->statistics.deliveries, b->id, r, now_ms,

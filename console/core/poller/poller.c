@@ -13,10 +13,10 @@
 #include "console/client/admin_client.h"
 #include "console/core/model/derive.h"
 #include "console/core/model/rate_and_lag_trends.h"
-#include "console/core/poller/connect_poller.h"
 #include "console/core/poller/muted_groups.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/parts.h"
 #include "console/core/snapshot/shared_topics.h"
 
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part)
@@ -248,12 +248,12 @@ static int64_t sweep_ms(const struct poll *p)
     return MIN(total_ms, MAX_SWEEP_MS);
 }
 
-/* Kafka Connect is polled apart from the brokers, and gets a few more polls to respond. */
+/* The services are polled apart from the brokers, and get a few more polls to respond. */
 static void complete_survey(struct poll *p)
 {
     enum { MAX_SURVEY_POLLS = 3 };
     if (p->scope.survey_id != 0 &&
-        (!connect_poller_is_loading(p->connect) || ++p->survey_polls >= MAX_SURVEY_POLLS)) {
+        (!services_are_loading(p->services) || ++p->survey_polls >= MAX_SURVEY_POLLS)) {
         p->draft->survey_id = p->scope.survey_id;
         p->survey_polls = 0;
     }
@@ -298,9 +298,7 @@ static void publish(struct poll *p)
     poll_review_healing(p);
     done->awaits_links = poll_wants_links(p) && done->parts[MODEL_LINKS].read_ms == 0;
     done->timeline = timeline_ref(history_poll_merge(&p->history, done));
-    if (p->connect != NULL) {
-        connect_poller_apply(p->connect, done, false);
-    }
+    services_apply(p->services, done, false);
     muted_groups_apply(p->muted, done);
     if (p->annotate != NULL) {
         p->annotate(p->annotate_ctx, done);
@@ -464,7 +462,7 @@ static bool cluster_is_due(const struct poll *p)
 }
 
 /* A poll that is in progress publishes the change anyway. */
-static void on_connect_changed(void *ctx)
+static void on_service_changed(void *ctx)
 {
     struct poll *p = ctx;
     if (p->stage == STAGE_IDLE && (!p->paused || p->is_refresh)) {
@@ -472,20 +470,18 @@ static void on_connect_changed(void *ctx)
     }
 }
 
-static void start_connect_poll(struct poll *p)
+static void start_services(struct poll *p)
 {
-    if (p->connect == NULL && p->scope.connect != NULL) {
-        p->connect =
-            connect_poller_new(p->loop, p->scope.connect, p->request_ms, on_connect_changed, p);
+    if (p->services == NULL && p->scope.services != NULL) {
+        p->services = services_open(&(struct service_options){
+            p->loop, p->scope.services, p->request_ms, on_service_changed, p});
     }
-    if (p->connect != NULL) {
-        connect_poller_start(p->connect, &p->scope);
-    }
+    services_start(p->services, &p->scope);
 }
 
-const struct connect_poller *poll_connect_poller(const struct poll *p)
+const struct services *poll_services(const struct poll *p)
 {
-    return p->connect;
+    return p->services;
 }
 
 /* A broker responds in order, so the survey's late responses would delay the change that follows.
@@ -549,7 +545,7 @@ static void start_round(struct poll *p)
     p->stage = STAGE_CLUSTER;
     p->outstanding = 0;
     p->metadata_retried = false;
-    start_connect_poll(p);
+    start_services(p);
     poll_send_probes(p);
     bool is_due = cluster_is_due(p);
     p->skipped_metadata = !is_due && poll_is_unchanged(p, MODEL_CLUSTER);
@@ -627,18 +623,9 @@ static bool has_room(const struct call *c)
     return c->stage == STAGE_CLUSTER || used / 2 < p->draft->max_bytes;
 }
 
-/* The responses of these categories leave model.has_same_layout true. */
-enum {
-    LAYOUT_NEUTRAL_PARTS = 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS |
-                           1u << MODEL_QUORUM | 1u << MODEL_TRANSACTIONS | 1u << MODEL_HEALING |
-                           1u << MODEL_RESTORES | 1u << MODEL_SET_ASIDE | 1u << MODEL_LINKS |
-                           1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS |
-                           1u << MODEL_POLICIES | 1u << MODEL_TOKENS
-};
-
 static void apply_response(struct call *c, const void *response)
 {
-    if ((LAYOUT_NEUTRAL_PARTS >> c->part & 1) == 0) {
+    if (part_info_of(c->part)->changes_layout) {
         c->poll->draft->has_same_layout = false;
         model_unshare_topics(c->poll->draft);
     }
@@ -788,7 +775,7 @@ static void on_closed(uv_handle_t *handle)
 void poll_free(struct poll *p)
 {
     admin_client_free(p->client);
-    connect_poller_free(p->connect);
+    services_close(p->services);
     FOR_EACH(refusal, p->refusals, REFUSABLE_APIS) {
         admin_client_free(refusal->client);
     }
@@ -906,7 +893,7 @@ void poll_on_demand(struct poll *p)
 bool poll_is_idle(const struct poll *p)
 {
     return p->round > 0 && p->stage == STAGE_IDLE && !p->refresh_requested &&
-           !connect_poller_is_loading(p->connect);
+           !services_are_loading(p->services);
 }
 
 int64_t poll_allowance_ms(const struct poll *p)

@@ -27,6 +27,7 @@
 
 #include "console/base/text_format.h"
 #include "console/core/health/health.h"
+#include "console/core/poller/services.h"
 #include "console/core/snapshot/model.h"
 
 struct uv_loop_s;
@@ -80,15 +81,6 @@ enum {
         MODEL_HEALTH_PARTS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS
 };
 
-/* What to read from Kafka Connect besides the connectors' states. */
-enum connect_detail {
-    CONNECT_NO_DETAIL,
-    CONNECT_TOPICS,
-    CONNECT_CONFIG, /* The config, traces and topics of one connector. */
-    CONNECT_OFFSETS,
-    CONNECT_PLUGINS
-};
-
 struct poll;
 
 /* The data to poll. Zero-initialize it; the add functions copy names. */
@@ -133,11 +125,11 @@ struct poll_scope {
                                  standard_apis. */
     bool standard_apis;       /* Treat every broker as Apache Kafka: send no DescribeStatistics. */
     bool ignore_certificates; /* Their expiry, revocation and rotation do not affect the health. */
-    /* The settings that define the Connect clusters, or NULL to read none. They must outlive the
-     * poller. */
-    const struct settings *connect;
-    enum connect_detail connect_detail;
-    char *connector; /* The subject of that detail, or NULL. Owned. */
+    /* The settings that define the services beside the cluster (services.h), or NULL to read none.
+     * They must outlive the poller. */
+    const struct settings *services;
+    int service_detail;    /* See enum service_detail. */
+    char *service_subject; /* The object of that detail, or NULL. Owned. */
 };
 enum { POLL_ALL_PARTITIONS = -1 }; /* As a partition index, it names the whole topic. */
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
@@ -192,5 +184,5 @@ int64_t poll_allowance_ms(const struct poll *p);
 /* Returns true if a quota is holding up the current poll, for up to CLIENT_MAX_THROTTLE_MS. */
 bool poll_is_throttled(const struct poll *p);
 
-/* Returns the one that the Kafka poller runs for poll_scope.connect, or NULL. */
-const struct connect_poller *poll_connect_poller(const struct poll *p);
+/* Returns NULL until a scope has asked for them. */
+const struct services *poll_services(const struct poll *p);

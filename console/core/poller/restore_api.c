@@ -8,7 +8,6 @@
 #include "common/wire/reflection.h"
 #include "common/wire/stored_rows.h"
 #include "console/base/time_format.h"
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/text/security_syntax.h"
 
 enum { MAX_CATALOG_BYTES = 512 << 20 };
@@ -38,7 +37,7 @@ void restore_api_explain_failure(int16_t api_key, const struct client_result *re
             ? "; Apache Kafka cannot block users; use `acl create --deny`"
         : api_key == WIRE_LIST_ADOPTABLE ? "; Apache Kafka cannot adopt topics; upgrade that broker"
         : api_key == WIRE_PURGE_BACKUP   ? "; Apache Kafka cannot purge backups; upgrade every node"
-                                         : "; " BACKUP_UNSUPPORTED_TEXT;
+                                         : "; Apache Kafka cannot restore or undelete topics";
     err_set(error, "%s%s", result->error_message, lacks_api ? remedy : "");
 }
 

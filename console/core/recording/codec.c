@@ -193,8 +193,8 @@ void recording_encode(const struct model *m, struct bytes *out)
         }
     }
     put_varint(&c, (uint64_t)m->taken_ms);
-    for (int id = 0; id < MODEL_REASON_COUNT; id++) {
-        const char *label = health_condition_of((enum model_reason_id)id)->key;
+    HEALTH_EACH(id) {
+        const char *label = health_condition_of(id)->key;
         if (m->since_ms[id] > 0) {
             put_varint(&c, (uint64_t)m->since_ms[id]);
             put_bytes(&c, label, strlen(label));
@@ -394,8 +394,8 @@ enum err recording_decode_partial(const uint8_t *data, size_t size, const struct
     while ((since_ms = (int64_t)get_varint(&c, FIELD_MAX_QUANTITY)) != 0) {
         size_t label_size = 0;
         const char *label = get_bytes(&c, &label_size);
-        for (int id = 0; id < MODEL_REASON_COUNT; id++) {
-            const struct health_condition *row = health_condition_of((enum model_reason_id)id);
+        HEALTH_EACH(id) {
+            const struct health_condition *row = health_condition_of(id);
             /* The releases before 0.11.0 recorded `what`. */
             if (strcmp(label, row->key) == 0 || strcmp(label, row->what) == 0) {
                 m->since_ms[id] = since_ms;

@@ -79,8 +79,13 @@ static void redact_event(const struct redactor *r, struct model_event *e)
                         strncmp(e->what, "ISR ", 4) == 0 || strncmp(e->what, "replicas ", 9) == 0;
     const char *dash = of_partition ? strrchr(e->object, '-') : NULL;
     const char *name = e->object;
-    if (starts_with(name, "group ") || starts_with(name, "connector ") ||
-        starts_with(name, "connect ")) {
+    /* The console's own events name their objects as "KIND NAME", and count "other KINDS". */
+    bool has_no_name = e->id == 0 && (starts_with(name, "broker ") || starts_with(name, "other ") ||
+                                      str_equal(name, "quorum") || str_equal(name, "partitions"));
+    if (has_no_name) {
+        return;
+    }
+    if (starts_with(name, "group ") || (e->id == 0 && strchr(name, ' ') != NULL)) {
         const char *kind = arena_printf(&r->m->arena, "%.*s", (int)strcspn(name, " "), name);
         name += strlen(kind) + 1;
         redact_name(r, kind, &name);
@@ -89,10 +94,7 @@ static void redact_event(const struct redactor *r, struct model_event *e)
         name = arena_printf(&r->m->arena, "%.*s", (int)(dash - e->object), e->object);
         redact_topic(r, &name);
         e->object = arena_printf(&r->m->arena, "%s%s", name, dash);
-    } else if (e->id != 0 ||
-               (strncmp(e->object, "broker ", 7) != 0 && strcmp(e->object, "quorum") != 0 &&
-                strcmp(e->object, "partitions") != 0 &&
-                strcmp(e->object, "other connectors") != 0)) {
+    } else {
         redact_topic(r, &e->object);
     }
 }

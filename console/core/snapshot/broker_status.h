@@ -105,8 +105,6 @@ struct broker_status {
     int client_failure_count;
     bool reports_client_failures;
     struct tiering_failure remote_storage_failure;
-    const char *foreign_owner;     /* The other cluster that owns the key prefix, or NULL. */
-    const char *description_error; /* Why it cannot write the cluster's description, or NULL. */
     enum tiering_skip tiering_skip;
     int64_t history_sequence; /* Of the broker's newest event. */
     int64_t loss_count;       /* The losses of records that no operator has acknowledged. */
@@ -123,6 +121,7 @@ struct broker_status {
      */
     int64_t paused_ms;
     struct broker_pauses *pauses; /* May be NULL. Read it with broker_pauses_of(). */
+    FACTS_ROOM(64);
 };
 
 enum { BROKER_MAX_BUCKETS = 64, BROKER_MAX_DIRS = 64 };

@@ -1,9 +1,21 @@
-/* Kafka Connect in a snapshot. fields/connect_fields.c describes the members. Texts come from the
+/* Kafka Connect in a snapshot. fields.c describes the members. Texts come from the
  * workers: their secrets are masked, but they must be sanitized for display. */
 #pragma once
 
 #include "console/base/text_format.h"
-#include "console/core/snapshot/model.h"
+#include "console/core/health/health_conditions.h"
+#include "console/core/poller/responses/polling.h"
+#include "console/core/poller/services.h"
+#include "console/core/snapshot/facts.h"
+
+#define MODEL_CONNECT ((enum model_part_id)17) /* What the open view needs from Kafka Connect. */
+
+/* The values of poll_scope.service_detail besides the core's. */
+enum {
+    CONNECT_CONFIG = SERVICE_OWN_DETAIL, /* The config, traces and topics of one connector. */
+    CONNECT_OFFSETS,
+    CONNECT_PLUGINS
+};
 
 /* From best to worst. A state that a later release of Kafka adds is CONNECT_UNKNOWN. */
 enum connect_state {
@@ -85,7 +97,26 @@ struct model_connect {
     int plugin_count;
 };
 
-/* Returns m->connect, or an empty placeholder. */
+struct connect_cluster_facts {
+    struct model_connect *polled; /* NULL unless Kafka Connect is polled. */
+};
+
+struct connect_topic_facts {
+    bool has_connectors; /* Derived. */
+};
+
+extern const struct feature_facts connect_facts;
+extern const struct feature_polling connect_polling;
+extern const struct health_condition connect_conditions[];
+extern struct field_table connect_cluster_fact_fields, connect_topic_fact_fields, connect_fields,
+    connector_fields, connect_offset_fields, connect_plugin_fields;
+
+struct connect_cluster_facts *connect_facts_of(const struct model *m);
+bool connect_is_polled(const struct model *m);
+bool connect_uses_topic(const struct model_topic *t);
+/* Marks the groups and topics that the connectors use. */
+void connect_derive(struct model *draft);
+/* Returns an empty placeholder unless Kafka Connect is polled. */
 const struct model_connect *connect_of(const struct model *m);
 #define FOR_EACH_CONNECTOR(c, m)                                                                   \
     FOR_EACH(c, connect_of(m)->connectors, connect_of(m)->connector_count)

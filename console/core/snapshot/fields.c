@@ -43,6 +43,7 @@ static void prepare(struct field_table *t)
             continue;
         }
         ASSERT(t->deep_row_count < FIELD_MAX_ROWS && f->tag < FIELD_MAX_ROWS);
+        ASSERT(t->by_tag[f->tag] == NULL); /* Two rows have the same tag. */
         t->by_tag[f->tag] = f->tag != 0 ? f : NULL;
         t->max_tag = MAX(f->tag, t->max_tag);
         if (f->kind >= FIELD_LOCAL) {

@@ -15,6 +15,7 @@ enum field_kind {
     FIELD_TIME_OR_SENTINEL,
     FIELD_SAMPLE_TIME, /* A time that a partition, replica or offset shares with its neighbours. */
     FIELD_BYTES,       /* A value without pointers of its own, such as a UUID. */
+    FIELD_FACTS,       /* The room for the members of features (facts.h). */
     FIELD_DERIVED,     /* Only for output: the row has no storage of its own. */
     /* A copy needs more than the bytes of the kinds below. */
     FIELD_LOCAL,    /* Belongs to one snapshot. A copy has the initial value. */
@@ -64,7 +65,7 @@ enum field_unit {
     UNIT_SECTION    /* The same, but only the rows whose keys are "THIS_KEY.name". */
 };
 
-enum { FIELD_MAX_ROWS = 64 };
+enum { FIELD_MAX_ROWS = 64, FIELD_FACTS_ALIGNMENT = 8 };
 
 struct field_source; /* See field_value.h. */
 
@@ -92,6 +93,7 @@ struct field {
     const char *description; /* For docs/json.md. JSON has the field only if this is set. */
     struct field_value (*get)(const struct field_source *at); /* If NULL, the member is read. */
     bool is_exact_in_json; /* Its key has null in place of a lower bound. */
+    const char *after;     /* For a feature's row, the key of the object's row before it. */
 };
 
 struct field_table {
@@ -103,16 +105,17 @@ struct field_table {
     int max_tag;
     const struct field *deep_rows[FIELD_MAX_ROWS]; /* Those of the kinds from FIELD_LOCAL on. */
     int deep_row_count;
+    size_t offset_in_object; /* Of a feature's members; see facts.h. */
+    size_t used_room_bytes;  /* Of the row of the kind FIELD_FACTS. */
 };
 
-extern struct field_table backlog_fields, catalog_partition_fields, catalog_point_fields,
-    catalog_topic_fields, held_topic_fields, blocked_user_fields, partition_backup_fields,
-    restore_fields, model_broker_fields, broker_status_fields, certificate_fields,
-    client_failure_fields, client_fields, client_list_fields, client_partition_fields,
-    conflict_fields, damaged_range_fields, dir_fields, dir_replica_fields, event_fields,
-    failure_fields, feature_fields, goal_fields, group_fields, healing_fields, integrity_fields,
-    member_fields, model_fields, offset_fields, partition_fields, progress_fields, policy_fields,
-    quorum_fields, quota_fields, rate_fields, reassignment_fields, replica_fields, rule_fields,
+extern struct field_table backlog_fields, held_topic_fields, blocked_user_fields,
+    model_broker_fields, broker_status_fields, certificate_fields, client_failure_fields,
+    client_fields, client_list_fields, client_partition_fields, conflict_fields,
+    damaged_range_fields, dir_fields, dir_replica_fields, event_fields, failure_fields,
+    feature_fields, goal_fields, group_fields, healing_fields, integrity_fields, member_fields,
+    model_fields, offset_fields, partition_fields, progress_fields, policy_fields, quorum_fields,
+    quota_fields, rate_fields, reassignment_fields, replica_fields, rule_fields,
     security_entry_fields, security_fields, setting_fields, setting_list_fields, subtopology_fields,
     task_fields, tiering_fields, token_fields, topic_fields, topology_topic_fields,
     transaction_fields, transaction_list_fields, transaction_partition_fields, user_fields,
@@ -140,11 +143,6 @@ static inline int64_t field_get_number(const struct field *f, const void *at)
 void field_set_number(const struct field *f, void *at, int64_t value);
 
 extern struct field_table account_fields, load_fields, pair_fields, link_fields, link_report_fields;
-
-extern struct field_table topic_mirror_fields, mirror_fields; /* The second is of a model_topic. */
-
-extern struct field_table connect_fields, connector_fields, connect_offset_fields,
-    connect_plugin_fields;
 
 extern struct field_table registry_subject_fields, registry_version_fields, registry_diff_fields,
     registry_check_fields;

@@ -4,9 +4,12 @@
 
 #include "common/wire/mirror_status.h"
 #include "console/base/text_format.h"
+#include "console/core/health/health_conditions.h"
+#include "console/core/poller/responses/polling.h"
+#include "console/core/snapshot/facts.h"
 #include "console/core/snapshot/field_value.h"
 
-/* The members are those of mirror_topic in describe_statistics.msg, as of model.mirrors_read_ms. */
+/* The members are those of mirror_topic in describe_statistics.msg, as of the last summary. */
 struct topic_mirror {
     const char *source_cluster_id;
     struct uuid source_topic_id;
@@ -21,6 +24,38 @@ struct topic_mirror {
     int32_t text_partition;
 };
 
+struct mirror_topic_facts {
+    struct topic_mirror *mirror; /* NULL unless it is a mirror topic. */
+};
+
+struct mirrors_summary {
+    int64_t read_ms;       /* When a broker last summarized the mirror topics, or 0. */
+    int32_t omitted_count; /* The mirror topics that did not fit into that summary. */
+};
+
+extern const struct feature_facts mirror_facts;
+extern const struct feature_polling mirror_polling;
+extern const struct health_condition mirror_conditions[];
+extern struct field_table mirror_topic_fact_fields, mirrors_summary_fields;
+extern struct field_table mirror_fields; /* Of a model_topic. */
+
+static inline struct mirror_topic_facts *mirror_facts_of(const struct model_topic *t)
+{
+    return facts_of(&mirror_topic_fact_fields, t);
+}
+
+static inline struct topic_mirror *mirror_of(const struct model_topic *t)
+{
+    return mirror_facts_of(t)->mirror;
+}
+
+static inline struct mirrors_summary *mirrors_summary(const struct model *m)
+{
+    return facts_of(&mirrors_summary_fields, m);
+}
+
+bool mirror_is_reason(enum model_reason_id id); /* It is one of mirror_conditions. */
+
 /* Returns true if the snapshot has a recent summary. Otherwise it may lack mirror topics. */
 bool mirrors_are_current(const struct model *m);
 
@@ -33,9 +68,3 @@ struct field_value mirrors_lag_records(const struct model *m, const struct model
 struct field_value mirrors_lag_ms(const struct model *m, const struct model_topic *t);
 /* Returns an estimate from 0 to 99, or MODEL_NONE if the topic is not in its first copy. */
 int64_t mirrors_first_copy_percent(const struct model_topic *t);
-
-/* Returns true if only a mirror moves the offset: no member on this cluster has its partition. */
-static inline bool mirrors_moves_offset(const struct model_offset *o)
-{
-    return o->is_mirrored && o->member < 0;
-}

@@ -3,7 +3,8 @@
 #include <fnmatch.h>
 
 #include "common/base/utf8.h"
-#include "console/core/snapshot/connect.h"
+#include "console/core/feature.h"
+#include "console/core/snapshot/facts.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/timeline.h"
@@ -99,8 +100,11 @@ void model_sort(struct model *draft)
         model_sort_offsets(&draft->groups[i]);
     }
     model_sort_quorum(draft);
-    ARRAY_SORT(connect_of(draft)->connectors, connect_of(draft)->connector_count,
-               connector_compare);
+    FEATURES_EACH(facts, facts) {
+        if (facts->sort != NULL) {
+            facts->sort(draft);
+        }
+    }
 }
 
 void model_sort_quorum(struct model *draft)

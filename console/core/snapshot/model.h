@@ -2,8 +2,9 @@
  *
  * A model starts as a mutable draft with one owner (draft.h). After model_freeze() it is immutable
  * and shared by reference counting. All of its memory, including strings, is in its own arena.
- * This header has the objects that every cluster has, and then their functions. Each other feature,
- * such as transactions or tiered storage, has a header of its own in this folder.
+ * This header has the objects that every cluster has, and then their functions. Each further
+ * subject of the core, such as tiered storage, has a header of its own in this folder. The
+ * console's features add their own members through facts.h.
  *
  * Any int64_t count or offset may be a sentinel (sentinels.h). Timestamps are Unix time in
  * milliseconds.
@@ -19,6 +20,9 @@
 #include "console/base/sparkline.h"
 
 enum { MODEL_NO_BROKER = -1, MODEL_DEFAULT_MAX_BYTES = 512 << 20 };
+
+/* The last member of an object to which features add their own (facts.h). */
+#define FACTS_ROOM(size_bytes) alignas(int64_t) unsigned char facts[size_bytes]
 
 enum model_trend { MODEL_STEADY, MODEL_GROWING, MODEL_SHRINKING };
 
@@ -43,6 +47,8 @@ enum model_progress {
  * groups. */
 enum model_state { MODEL_UNREAD, MODEL_READ, MODEL_FAILED, MODEL_UNAUTHORIZED };
 
+/* A category of data, which parts.h describes. Recordings store its number, which therefore never
+ * changes. The numbers that are missing here belong to features. */
 enum model_part_id {
     MODEL_CLUSTER,  /* Brokers, topics, leaders and ISRs. */
     MODEL_CONFIGS,  /* Each topic's min.insync.replicas and replication throttle. */
@@ -59,12 +65,10 @@ enum model_part_id {
     MODEL_TRANSACTIONS, /* The list of all transactional ids. */
     MODEL_TOKENS,       /* Delegation tokens. */
     MODEL_HEALING,
-    MODEL_RESTORES,
-    MODEL_POLICIES,
-    MODEL_CONNECT,   /* What the open view needs from Kafka Connect. */
-    MODEL_SET_ASIDE, /* The list of set-aside items. */
-    MODEL_LINKS,     /* All links between the nodes, including those that work. */
-    MODEL_PART_COUNT
+    MODEL_POLICIES = 16,
+    MODEL_SET_ASIDE = 18, /* The list of set-aside items. */
+    MODEL_LINKS,          /* All links between the nodes, including those that work. */
+    MODEL_PART_COUNT = 24 /* Including the numbers that are still free. */
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
 enum {
@@ -73,7 +77,8 @@ enum {
 };
 
 /* Health conditions, most severe first. Each has a row in health_conditions.c. The numbers are
- * never stored, so a new condition can be inserted anywhere. */
+ * never stored, so a new condition can be inserted anywhere. The conditions of features have the
+ * numbers after the last, so use HEALTH_EACH and health_precedes() where the order matters. */
 enum model_reason_id {
     MODEL_REASON_NONE,
     MODEL_REASON_UNREACHABLE, /* No broker responds, so the cluster snapshot is stale. */
@@ -102,7 +107,6 @@ enum model_reason_id {
     MODEL_REASON_DIR_FULL,
     MODEL_REASON_REMOTE_STORAGE, /* Brokers cannot use the object store or its metadata. */
     MODEL_REASON_TIERING,        /* Partitions fail to copy or delete remote segments. */
-    MODEL_REASON_BACKUP,         /* A missed backup target, a foreign owner or a failing restore. */
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     /* From here on, a condition does not hold up a restart or a change in batches. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
@@ -113,12 +117,9 @@ enum model_reason_id {
     MODEL_REASON_START_FAILS, /* It holds up only the restart of that node. */
     MODEL_REASON_STORES_REFUSED,
     MODEL_REASON_TWO_VOTERS,
-    MODEL_REASON_NO_BACKUP,
     MODEL_REASON_SPACE_WAIT, /* Moves or restores do not fit on a disk. */
     MODEL_REASON_CLOCK,      /* The wall clocks of nodes are in doubt. */
     MODEL_REASON_CLOCK_UNCONFIRMED,
-    MODEL_REASON_LOST_TOPICS,
-    MODEL_REASON_INCOMPLETE_BACKUP,
     MODEL_REASON_OLD_CRL,
     MODEL_REASON_OPEN_ROTATION,
     MODEL_REASON_RETIRED_HOST,
@@ -136,13 +137,6 @@ enum model_reason_id {
     MODEL_REASON_SCRUB_STALLED,
     MODEL_REASON_COMPACTION_WAIT,
     MODEL_REASON_COMPACTION_STALLED,
-    MODEL_REASON_MIRROR_SILENT, /* These five stay together; see mirror_is_reason(). */
-    MODEL_REASON_MIRROR_STOPPED,
-    MODEL_REASON_MIRROR_RETRYING,
-    MODEL_REASON_MIRROR_INCOMPLETE,
-    MODEL_REASON_MIRROR_BEHIND,
-    MODEL_REASON_CONNECT_UNAVAILABLE,
-    MODEL_REASON_CONNECTOR_FAILED,
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_OUTAGE,   /* Groups are blocked by one of the conditions above. */
     MODEL_REASON_PLANNED_OUTAGE, /* A console has marked a node for a restart or a retirement. */
@@ -169,11 +163,10 @@ enum model_reason_id {
     MODEL_REASON_PURGE,
     MODEL_REASON_MAINTENANCE,
     MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */
-    MODEL_REASON_MIRROR_NOTICE,
     MODEL_REASON_GROUP_CATCHING_UP,
     MODEL_REASON_GROUP_IDLE,
     MODEL_REASON_UNREAD,
-    MODEL_REASON_COUNT
+    MODEL_REASON_COUNT = 96 /* Including the numbers for the conditions of features. */
 };
 
 struct model_part {
@@ -329,6 +322,8 @@ struct model_partition {
     int64_t bytes_in;
     int64_t bytes_out;
     int32_t reporter;
+    /* A feature's facts about it show a fault or unfinished work, so its topic is not idle. */
+    bool needs_attention;
     int64_t found_for_ms; /* The timestamp that was last looked up with ListOffsets, or 0. */
     /* The offset that ListOffsets returned for the timestamp found_for_ms, or MODEL_NONE. */
     int64_t found_offset;
@@ -336,8 +331,8 @@ struct model_partition {
     int replica_count;
     int32_t record_bytes;              /* Estimated stored bytes per new offset, or 0 if unknown. */
     struct partition_tiering *tiering; /* May be NULL. Read it with tiering_of(). */
-    struct partition_backup *backup;   /* May be NULL; see backup.h. */
     struct sparkline recent_rates;     /* Of rate_milli. Empty while the topic is idle. */
+    FACTS_ROOM(16);
 };
 
 enum cleanup_setting { CLEANUP_POLICY, CLEANUP_MS, CLEANUP_BYTES, CLEANUP_SETTINGS };
@@ -352,14 +347,6 @@ struct newest_record {
     int64_t empty_since_ms;
     bool lacks_empty_since; /* The leader of such a partition does not report that time. */
     bool was_empty;         /* The whole topic had no records. */
-};
-
-/* What a topic's settings, including inherited ones, say about its backup. Recordings store it. */
-enum backup_choice {
-    BACKUP_CHOICE_UNREAD,
-    BACKUP_CHOICE_UNSET,
-    BACKUP_CHOICE_OFF,
-    BACKUP_CHOICE_ON
 };
 
 struct model_topic {
@@ -389,20 +376,18 @@ struct model_topic {
      * The two masks have one bit per enum cleanup_setting. */
     const char *cleanup[CLEANUP_SETTINGS];
     int inherited_cleanup;
-    int unsafe_cleanup; /* Derived: the settings that can delete the cluster's own state. */
-    int backup_choice;  /* enum backup_choice */
-    bool lacks_backup;  /* Derived: other topics have a backup, and this one was not left out. */
+    int unsafe_cleanup;  /* Derived: the settings that can delete the cluster's own state. */
     bool responds_early; /* Its acks.one.early.response; false if unknown. */
     /* When a broker last listed it for its acks=1 writes and its minimum ISR, or 0. */
     int64_t acks_one_read_ms;
-    bool has_acks_one_at_risk;   /* Derived: it refuses those writes while one replica is down. */
-    struct topic_mirror *mirror; /* NULL unless it is a mirror topic; see mirrors.h. */
+    bool has_acks_one_at_risk; /* Derived: it refuses those writes while one replica is down. */
     /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
      * sets this, and model_change_topic() clears it. */
     bool is_idle;
     int idle_not_preferred; /* If so, the partitions that their preferred replica does not lead. */
     struct model_partition *partitions;
     int partition_count;
+    FACTS_ROOM(48);
 };
 
 /* Returns how many of the topic's partitions a search for traffic, lag or faults must visit. */
@@ -491,6 +476,15 @@ struct model_offset {
     struct model_deliveries *deliveries; /* Of a share group (deliveries.h); NULL if unknown. */
 };
 
+struct model_group;
+
+/* A service that starts and stops the members of groups, so that the advice for consumers does not
+ * apply to them. */
+struct group_manager {
+    const char *kind; /* Its word for what runs a group, which also names the view of that. */
+    void (*advise)(const struct model_group *g, char *remedy); /* Appends at most TEXT_MAX bytes. */
+};
+
 struct model_group {
     const char *group;
     const char *state;    /* state, type and protocol are NULL until they are read. */
@@ -550,7 +544,10 @@ struct model_group {
     bool in_outage;    /* A failure in the cluster keeps its members from fetching or committing. */
     int64_t outage_ms; /* When in_outage was last true or the coordinator moved, or 0. */
     bool muted;        /* The operator has silenced the group's problems. */
-    const char *connector; /* The id of the sink connector that uses the group, or NULL. */
+    /* The service that runs the group, and its name for the group. A feature derives both. */
+    const struct group_manager *manager; /* May be NULL. */
+    const char *manager_name;
+    FACTS_ROOM(16);
 };
 
 struct model_voter {
@@ -744,13 +741,9 @@ struct model {
     int link_report_count;
     bool awaits_links;              /* The poller has yet to ask for them. */
     int64_t broken_links_digest;    /* Identifies the set of broken links; 0 if it is empty. */
-    struct model_restore *restores; /* Sorted by topic; see backup.h. */
-    int restore_count;
-    int64_t mirrors_read_ms;      /* When a broker last summarized the mirror topics, or 0. */
-    int32_t omitted_mirror_count; /* The mirror topics that did not fit into that summary. */
     struct health_report *reports;
     int report_count;
-    struct model_connect *connect; /* NULL unless Kafka Connect is polled; see connect.h. */
+    bool awaits_services; /* One of them has yet to respond or to fail (poller/services.h). */
     struct model_healing *healing; /* May be NULL; see healing.h. */
     struct model_planned_outages *planned_outages; /* May be NULL; see planned_outages.h. */
     bool awaits_healing; /* The poller has yet to learn whether the cluster reports that. */
@@ -795,6 +788,7 @@ struct model {
     int64_t since_ms[MODEL_REASON_COUNT];
     /* The number of objects affected by each health condition. Set by model_freeze(). */
     int64_t counted[MODEL_REASON_COUNT];
+    FACTS_ROOM(256);
 };
 
 /* The snapshot as a whole. */
@@ -963,6 +957,12 @@ bool model_below_log_start(const struct model_offset *o);
 /* Returns true if the group is caught up although its committed offset is below the high watermark,
  * because only transaction markers and aborted records follow. */
 bool model_at_marker(const struct model_group *g, const struct model_offset *o);
+/* Returns true if the offset is copied from another cluster, and no member here has its partition.
+ */
+static inline bool model_offset_is_copied(const struct model_offset *o)
+{
+    return o->is_mirrored && o->member < 0;
+}
 /* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
 bool model_at_open_transaction(const struct model_offset *o);
 

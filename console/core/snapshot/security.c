@@ -1,5 +1,7 @@
 #include "console/core/snapshot/security.h"
 
+#include "console/core/snapshot/parts.h"
+
 const struct security_kind_info security_kinds[SECURITY_KINDS] = {
     [SECURITY_USER] = {"user", "SCRAM credential", MODEL_USERS, "Describe"},
     [SECURITY_ACL] = {"acl", "ACL", MODEL_ACLS, "Describe"},
@@ -92,19 +94,12 @@ const char *security_unavailable(const struct model *m, enum security_kind kind,
 
 const char *security_hidden(const struct model *m, unsigned parts, char out[TEXT_MAX])
 {
-    static const char *const names[MODEL_PART_COUNT] = {
-        [MODEL_CONFIGS] = "min ISR",   [MODEL_SETTINGS] = "configs",
-        [MODEL_OFFSETS] = "offsets",   [MODEL_MEMBERS] = "members",
-        [MODEL_LOG_DIRS] = "disk use", [MODEL_REASSIGNMENTS] = "reassignments",
-        [MODEL_QUORUM] = "quorum",     [MODEL_USERS] = "SCRAM credentials",
-        [MODEL_ACLS] = "ACLs",         [MODEL_QUOTAS] = "quotas",
-        [MODEL_POLICIES] = "policies", [MODEL_HEALING] = "self-healing",
-        [MODEL_RESTORES] = "restores"};
     const char *separator = "hidden by ACLs: ";
     out[0] = '\0';
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         if ((parts >> i & 1) != 0 && m->parts[i].state == MODEL_UNAUTHORIZED) {
-            text_add(out, "%s%s", separator, names[i] != NULL ? names[i] : m->parts[i].error);
+            text_add(out, "%s%s", separator,
+                     text_or(part_info_of((enum model_part_id)i)->name, m->parts[i].error));
             separator = ", ";
         }
     }

@@ -1,6 +1,5 @@
 #include "console/core/snapshot/topic_usage.h"
 
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/snapshot/totals.h"
@@ -71,14 +70,6 @@ struct topic_readers *topic_usage_find_readers(const struct model *m)
     }
     for (int i = 0; i < m->group_count; i++) {
         add_group(m, &m->groups[i], by_topic);
-    }
-    FOR_EACH_CONNECTOR(c, m) {
-        FOR_EACH(used, c->topics, c->topic_count) {
-            const struct model_topic *t = model_find_topic(m, used->name);
-            if (t != NULL) {
-                by_topic[t - m->topics].has_connectors = true;
-            }
-        }
     }
     return by_topic;
 }

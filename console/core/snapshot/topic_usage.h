@@ -13,7 +13,6 @@ struct topic_readers {
     const struct model_group *slowest;
     struct field_value lag;
     struct field_value count; /* A lower bound unless all groups were read. */
-    bool has_connectors;
 };
 
 /* One group's progress in one topic. */

@@ -171,8 +171,10 @@ static bool explains_group(const struct root *root, const struct model_cause *ha
     if (g == NULL) {
         return false;
     }
-    if (root->cause->connector != NULL) {
-        return str_equal(g->connector, root->cause->connector);
+    const struct cause_subject *subject = &root->cause->subject;
+    if (subject->name != NULL) {
+        return g->manager != NULL && str_equal(g->manager->kind, subject->view) &&
+               str_equal(g->manager_name, subject->name);
     }
     const struct model_offset *o = group_diagnosis_offset(g);
     if (o == NULL) {

@@ -7,7 +7,6 @@
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/healing.h"
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/snapshot/throughput.h"
 #include "console/core/text/causes.h"
 
@@ -61,19 +60,6 @@ static struct field_value split_names(struct arena *arena, const char *list)
         at += size;
     }
     return names;
-}
-
-static struct field_value list_findings(const struct model_topic *t, struct arena *arena)
-{
-    struct model_cause findings[BACKUP_MAX_FINDINGS];
-    struct field_value list = {0};
-    int count = backup_health_describe(t, findings);
-    FOR_EACH(c, findings, count) {
-        value_append(arena, &list)->text =
-            arena_printf(arena, "%s%s%s%s%s", c->what, c->symptoms[0] != '\0' ? ": " : "",
-                         c->symptoms, c->remedy[0] != '\0' ? "; " : "", c->remedy);
-    }
-    return list;
 }
 
 static struct field_value list_causes(const struct field_source *at)
@@ -192,34 +178,6 @@ struct field_table broker_fields = TABLE(
         JSON("fsync_latency", OBJECT, "The latency of fsync")},
     {DERIVED(get_event_loop_latency), .of = &latency_fields,
         JSON("event_loop_latency", OBJECT, "The latency of the event loop")},
-);
-#undef OWNER
-
-#define OWNER struct model_topic
-GETTER(get_backup_state, backup_state_of(m, it))
-GETTER(get_backup_exposure, backup_totals_of(it).exposure_ms)
-GETTER(get_backup_target, backup_totals_of(it).target_ms)
-GETTER(get_backup_error, backup_error_of(m, it))
-GETTER(get_backup_check_age, backup_health_check_age_ms(m, it))
-GETTER(get_backup_unknown, backup_health_of(it).unknown_objects)
-GETTER(get_backup_findings, list_findings(it, at->arena))
-GETTER(get_backup_restore, value_object(backup_find_restore(m, it->name)))
-struct field_table backup_fields = TABLE(
-    {MEMBER(name), OUTPUT("topic", TEXT, "topic", "The topic")},
-    {DERIVED(get_backup_state), OUTPUT("state", TEXT, "state",
-        "`ok`, `no backup`, `unchecked`, `damaged`, `records lost`, `target missed`, `failing`, "
-        "`restoring`, `borrowing`, `taking over`")},
-    {DERIVED(get_backup_exposure), OUTPUT("exposure_ms", DURATION, "exposure",
-        "The age of the oldest record that a restore would lack, or 0")},
-    {DERIVED(get_backup_target), OUTPUT("target_ms", DURATION, "target", "The limit for that age")},
-    {DERIVED(get_backup_error), JSON("error", TEXT, "Why the backup fails")},
-    {DERIVED(get_backup_check_age), OUTPUT("check_age_ms", DURATION, "checked",
-        "The age of the last complete check of the store; the highest of all partitions")},
-    {DERIVED(get_backup_unknown),
-        JSON("unknown_objects", COUNT, "Objects outside the log and its backup history")},
-    {DERIVED(get_backup_findings), JSON("findings", VALUES, "What the checks found, and remedies")},
-    {DERIVED(get_backup_restore), .of = &restore_fields,
-        JSON("restore", OBJECT, "`null` unless the topic was restored")},
 );
 #undef OWNER
 

@@ -6,4 +6,3 @@
 
 extern struct field_table cluster_fields; /* Of a struct model. */
 extern struct field_table broker_fields;  /* Of a struct model_broker. */
-extern struct field_table backup_fields;  /* Of a struct model_topic. */

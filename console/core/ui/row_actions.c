@@ -37,8 +37,8 @@ static const char *require_mirror(const struct object *o)
 {
     const struct model *m = o->view->model;
     const struct model_topic *t = model_find_topic(m, o->name);
-    bool is_known = t != NULL && mirrors_are_current(m) && m->omitted_mirror_count <= 0;
-    return is_known && t->mirror == NULL ? "not a mirror topic" : NULL;
+    bool is_known = t != NULL && mirrors_are_current(m) && mirrors_summary(m)->omitted_count <= 0;
+    return is_known && mirror_of(t) == NULL ? "not a mirror topic" : NULL;
 }
 
 static const char *require_topology(const struct object *o)

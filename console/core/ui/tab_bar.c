@@ -1,6 +1,7 @@
 /* The tab bar, which names the top-level screens and their keys. A tab has the same name at every
  * size: in a narrow window, the bar takes two rows. */
 
+#include "console/core/snapshot/connect.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/ui_internal.h"
 
@@ -38,7 +39,7 @@ static int active_tab(const struct ui *ui)
 static int count_tabs(const struct ui *ui)
 {
     const struct model *m = ui_view(ui)->model;
-    return TAB_COUNT - ((m == NULL || m->connect == NULL) && active_tab(ui) < TAB_COUNT - 1);
+    return TAB_COUNT - ((m == NULL || !connect_is_polled(m)) && active_tab(ui) < TAB_COUNT - 1);
 }
 
 bool tab_bar_handle_key(struct ui *ui, enum input input)

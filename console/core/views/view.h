@@ -319,9 +319,6 @@ VIEW_TABLE(X)
 #undef X
 
 const struct view_ops *view_ops_of(enum view_id id);
-/* Returns text for the manual page that names the Kafka APIs and ACLs needed to fetch one kind of
- * cluster data. */
-const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
 enum view_id view_id_of(const struct view_ops *ops);

@@ -8,42 +8,6 @@
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/causes.h"
 
-const char *view_required_acls(enum model_part_id part)
-{
-    static const char *const needs[MODEL_PART_COUNT] = {
-        [MODEL_CLUSTER] =
-            "Metadata (DESCRIBE on topics; unauthorized topics are omitted), DescribeCluster",
-        [MODEL_CONFIGS] = "DescribeConfigs (DESCRIBE_CONFIGS on topics)",
-        [MODEL_SETTINGS] = "DescribeConfigs (DESCRIBE_CONFIGS on topics or the cluster)",
-        [MODEL_OFFSETS] = "ListOffsets (DESCRIBE on topics)",
-        [MODEL_GROUPS] = "ListGroups (DESCRIBE on groups or the cluster)",
-        [MODEL_MEMBERS] =
-            ("DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, StreamsGroupDescribe, "
-             "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
-             "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
-             "ListTransactions, DescribeTransactions (DESCRIBE on transactional ids)"),
-        [MODEL_USERS] = "DescribeUserScramCredentials (DESCRIBE on the cluster)",
-        [MODEL_ACLS] = "DescribeAcls (DESCRIBE on the cluster)",
-        [MODEL_QUOTAS] = "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)",
-        [MODEL_POLICIES] = "DescribePolicies (DESCRIBE_CONFIGS on the cluster)",
-        [MODEL_TOKENS] = ("DescribeDelegationToken (for the tokens of others, DESCRIBE on them or "
-                          "DESCRIBE_TOKENS on their owners)"),
-        [MODEL_TRANSACTIONS] = ("ListTransactions, DescribeTransactions (DESCRIBE on transactional "
-                                "ids); to find hanging ones, DescribeProducers (READ on topics), "
-                                "DescribeAcls (DESCRIBE on the cluster)"),
-        [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
-        [MODEL_HEALING] = "DescribeSelfHealing (DESCRIBE on the cluster)",
-        [MODEL_RESTORES] = "DescribeRestores (DESCRIBE on the cluster)",
-        [MODEL_LINKS] = "DescribeLinks (DESCRIBE on the cluster)",
-        [MODEL_SET_ASIDE] = "DescribeSetAside (DESCRIBE on the cluster and on topics)",
-        [MODEL_CONNECT] = "GET requests to the REST API of Kafka Connect",
-        [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
-        [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
-    };
-    ASSERT((int)part >= 0 && part < MODEL_PART_COUNT && needs[part] != NULL);
-    return needs[part];
-}
-
 bool view_target_has_partition(const struct view_ops *ops, const struct view_target *t)
 {
     return t->topic != NULL && t->partition != ANY_PARTITION &&

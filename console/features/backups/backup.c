@@ -456,10 +456,10 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
     const char *pattern = ((const struct backup_spec *)spec->data)->catalog.patterns[0];
     bool found = false;
     text_add(plan->title, "Take over %s", TEXT_SAFE(pattern));
-    if (!begin_plan(plan, spec, m, m->restore_count)) {
+    if (!begin_plan(plan, spec, m, backup_restores(m)->count)) {
         return true;
     }
-    FOR_EACH(r, m->restores, m->restore_count) {
+    FOR_EACH(r, backup_restores(m)->items, backup_restores(m)->count) {
         bool matches = fnmatch(pattern, r->topic, 0) == 0;
         found |= matches;
         /* A take-over that ends in the background after the preview must not change the plan. */

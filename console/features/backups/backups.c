@@ -36,7 +36,7 @@ static void load(struct view *v)
 
 static void head(const struct view *v, struct view_head *out)
 {
-    struct model_cause causes[MODEL_MAX_BACKUP_CAUSES];
+    struct model_cause causes[BACKUP_MAX_CAUSES];
     int count = backup_describe_problems(v->model, &(struct model_reason){0}, causes);
     FOR_EACH(cause, causes, count) {
         model_cause_text(cause, view_head_line(out, STYLE_WARNING));

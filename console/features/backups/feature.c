@@ -1,4 +1,5 @@
 #include "console/core/feature.h"
+#include "console/core/snapshot/storage/backup.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/backup_list.h"
@@ -63,4 +64,7 @@ const struct feature feature_backups = {
     .grammar =
         &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
+    .facts = &backup_facts,
+    .polling = &backup_polling,
+    .conditions = backup_conditions,
 };

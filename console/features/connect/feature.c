@@ -1,4 +1,5 @@
 #include "console/core/feature.h"
+#include "console/core/snapshot/connect.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/connect/kinds.h"
@@ -65,4 +66,7 @@ const struct feature feature_connect = {
     .grammar =
         &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
     .actions = actions,
+    .facts = &connect_facts,
+    .polling = &connect_polling,
+    .conditions = connect_conditions,
 };

@@ -323,7 +323,7 @@ void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX])
     text_add(out, ", lag %s%s", text_group_digits(lag.text),
              g->offsets_unconfirmed ? " (unconfirmed)" : "");
     text_add(out, "%s%s", g->muted ? ", muted" : "",
-             g->connector == NULL ? "" : TEXT_FORMAT(", connector %s", g->connector));
+             g->manager == NULL ? "" : TEXT_FORMAT(", %s %s", g->manager->kind, g->manager_name));
     if (g->commit_interval_ms >= 1000) {
         text_add(out, ", commits every %s", TEXT_AGE(g->commit_interval_ms + 500));
     }

@@ -1,4 +1,5 @@
 #include "console/core/feature.h"
+#include "console/core/snapshot/mirrors.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/mirror/commands.h"
@@ -43,4 +44,7 @@ const struct feature feature_mirror = {
     .name = "mirror",
     .grammar = &(const struct feature_grammar){.nouns = nouns, .commands = commands},
     .actions = actions,
+    .facts = &mirror_facts,
+    .polling = &mirror_polling,
+    .conditions = mirror_conditions,
 };

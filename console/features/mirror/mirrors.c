@@ -8,14 +8,14 @@ static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_topic *t = row->item;
     int64_t percent = mirrors_first_copy_percent(t);
-    if (!str_equal(c->text, mirror_status_name(t->mirror->status))) {
+    if (!str_equal(c->text, mirror_status_name(mirror_of(t)->status))) {
         return; /* The summary is out of date. */
     }
     c->style = mirrors_has_problem(t)                           ? STYLE_WARNING
                : mirrors_has_status(t, MIRROR_STATUS_FOLLOWING) ? STYLE_GOOD
                                                                 : STYLE_NORMAL;
-    if (mirrors_has_problem(t) && t->mirror->status_partitions < t->partition_count) {
-        text_add(c->text, " (%d of %d)", (int)t->mirror->status_partitions, t->partition_count);
+    if (mirrors_has_problem(t) && mirror_of(t)->status_partitions < t->partition_count) {
+        text_add(c->text, " (%d of %d)", (int)mirror_of(t)->status_partitions, t->partition_count);
     } else if (mirrors_has_status(t, MIRROR_STATUS_FIRST_COPY) && model_known(percent)) {
         text_add(c->text, " (%d%%)", (int)percent);
     }
@@ -23,7 +23,7 @@ static void state_value(const struct row *row, struct cell *c)
 
 static void message_value(const struct row *row, struct cell *c)
 {
-    const struct topic_mirror *mirror = ((const struct model_topic *)row->item)->mirror;
+    const struct topic_mirror *mirror = mirror_of(row->item);
     bool names_partition =
         (mirror->status >= MIRROR_STATUS_RETRYING || mirror->text_partition > 0) &&
         mirror->status != MIRROR_STATUS_INCOMPLETE && /* That text names its subject. */
@@ -65,15 +65,16 @@ void mirrors_add_head(const struct view *v, struct view_head *out)
         view_head_text(out, STYLE_WARNING,
                        "the states of mirrors are unknown: the coordinator of the group "
                        "barnabas-mirror has not reported them; see: barnabas cluster check");
-    } else if (m->omitted_mirror_count > 0) {
+    } else if (mirrors_summary(m)->omitted_count > 0) {
         HEAD_LINE(out, STYLE_WARNING, "the broker has omitted %s further mirror topics",
-                  TEXT_COUNT(m->omitted_mirror_count));
+                  TEXT_COUNT(mirrors_summary(m)->omitted_count));
     }
 }
 
 int mirrors_exit_status(const struct view *v)
 {
-    bool is_complete = mirrors_are_current(v->model) && v->model->omitted_mirror_count == 0;
+    bool is_complete =
+        mirrors_are_current(v->model) && mirrors_summary(v->model)->omitted_count == 0;
     return mirrors_are_listed(v) && !is_complete ? 3 : 0;
 }
 
@@ -92,15 +93,15 @@ static struct cell fill_cell(const struct model *m, const struct model_topic *t,
 void mirrors_describe_topic(const struct model *m, const struct model_topic *t,
                             struct view_head *out)
 {
-    if (t == NULL || t->mirror == NULL) {
+    if (t == NULL || mirror_of(t) == NULL) {
         return;
     }
     char *line = view_head_line(out, mirrors_has_problem(t) ? STYLE_WARNING : STYLE_NORMAL);
-    text_add(line, "mirror of cluster %s: %s", t->mirror->source_cluster_id,
+    text_add(line, "mirror of cluster %s: %s", mirror_of(t)->source_cluster_id,
              fill_cell(m, t, "state").text);
     if (model_known(mirrors_lag_records(m, t).number)) {
         text_add(line, ", lag %s record%s", fill_cell(m, t, "lag_records").text,
-                 text_plural(t->mirror->lag_records));
+                 text_plural(mirror_of(t)->lag_records));
     }
     if (model_known(mirrors_lag_ms(m, t).number)) {
         text_add(line, ", time lag %s", fill_cell(m, t, "lag_ms").text);

@@ -434,7 +434,7 @@ int health_check_run(const struct options *o)
     scope.parts |= (unsigned)of_broker << MODEL_HEALING;
     /* A rolling restart that replaces certificates must not wait for their warning to end. */
     scope.ignore_certificates = o->wait_healthy;
-    scope.connect = o->wait_healthy || of_broker ? NULL : o->target.settings;
+    scope.services = o->wait_healthy || of_broker ? NULL : o->target.settings;
     if (o->wait_healthy && !of_broker && o->check_group == NULL) {
         scope.broker_settings = true;
         scope.parts |= 1u << MODEL_SETTINGS;

@@ -165,10 +165,10 @@ static void load(struct view *v)
         }
         struct overview_line *l = &o->lines[o->cause_count++];
         l->cause = causes[i];
-        l->opens = l->cause.group != NULL       ? VIEW_GROUP
-                   : l->cause.connector != NULL ? VIEW_CONNECTOR
-                   : l->cause.is_reported       ? VIEW_OVERVIEW
-                                                : detail_view(l->cause.reason);
+        l->opens = l->cause.group != NULL          ? VIEW_GROUP
+                   : l->cause.subject.name != NULL ? VIEW_CONNECTOR
+                   : l->cause.is_reported          ? VIEW_OVERVIEW
+                                                   : detail_view(l->cause.reason);
         l->remedy = choose_remedy(v->model, l);
         table_add(&v->table, (struct row){{l->cause.what, OVERVIEW_CAUSE_ROW}, l, v->model});
     }
@@ -184,10 +184,10 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
 {
     const struct overview_line *l = row->item;
     bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL ||
-                      l->cause.connector != NULL;
+                      l->cause.subject.name != NULL;
     to->id = l->opens;
     to->group = l->cause.group;
-    to->connector = l->cause.connector;
+    to->connector = l->cause.subject.name;
     if (l->partition != NULL) {
         to->topic = l->partition->topic->name;
         to->partition = l->partition->partition;
@@ -211,7 +211,7 @@ const struct overview_remedy *overview_selected_remedy(const struct view *v)
 static struct row_id identify_problem(const struct model_cause *c)
 {
     bool has_broker = c->object_count > 0 && c->objects->kind == CAUSE_BROKER;
-    return (struct row_id){text_or(c->group, text_or(c->connector, "")),
+    return (struct row_id){text_or(c->group, text_or(c->subject.name, "")),
                            (has_broker ? c->objects->number * MODEL_REASON_COUNT : 0) + c->reason};
 }
 
@@ -269,11 +269,11 @@ static const struct model_offset *group_offset(const struct view *v, const struc
 static void identify_row(struct object *o)
 {
     const struct overview_line *l = o->row->item;
-    o->name = text_or(l->topic, text_or(l->cause.group, l->cause.connector));
-    o->kind = l->topic != NULL             ? OBJECT_TOPIC
-              : l->cause.group != NULL     ? OBJECT_GROUP
-              : l->cause.connector != NULL ? OBJECT_CONNECTOR
-                                           : OBJECT_NONE;
+    o->name = text_or(l->topic, text_or(l->cause.group, l->cause.subject.name));
+    o->kind = l->topic != NULL                ? OBJECT_TOPIC
+              : l->cause.group != NULL        ? OBJECT_GROUP
+              : l->cause.subject.name != NULL ? OBJECT_CONNECTOR
+                                              : OBJECT_NONE;
 }
 
 const struct view_ops view_overview = {

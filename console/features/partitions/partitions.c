@@ -177,7 +177,7 @@ static void head(const struct view *v, struct view_head *out)
     if (v->scope.topic != NULL) {
         mirrors_describe_topic(v->model, model_find_topic(v->model, v->scope.topic), out);
     }
-    if (v->scope.topic != NULL && v->model->connect != NULL) {
+    if (v->scope.topic != NULL && connect_is_polled(v->model)) {
         const char *users = connect_describe_topic(v->model, v->scope.topic, TEXT_BUFFER);
         view_head_text(out, STYLE_NORMAL,
                        users[0] == '\0' ? NULL : TEXT_FORMAT("connectors: %s", users));

@@ -56,7 +56,7 @@ static void state_value(const struct row *row, struct cell *c)
         cell_styled(c, STYLE_WARNING, "backup overdue");
     } else if (worst == MODEL_HEALTHY && mirrors_has_problem(t)) {
         cell_styled(c, STYLE_WARNING,
-                    TEXT_FORMAT("mirror %s", mirror_status_name(t->mirror->status)));
+                    TEXT_FORMAT("mirror %s", mirror_status_name(mirror_of(t)->status)));
     } else if (worst == MODEL_HEALTHY && has_uneven_replicas(t)) {
         cell_styled(c, STYLE_WARNING, "uneven replicas");
     } else {
@@ -110,7 +110,7 @@ static const struct column exposure_column = {FIELD(backup, "exposure_ms"), 8, 0
 
 static void mirror_lag_value(const struct row *row, struct cell *c)
 {
-    if (((const struct model_topic *)row->item)->mirror == NULL) {
+    if (mirror_of(row->item) == NULL) {
         cell_text(c, "");
     }
 }
@@ -121,8 +121,9 @@ static const struct column mirror_column = {
 static void connectors_value(const struct row *row, struct cell *c)
 {
     const struct topic_readers *of = row->owner;
-    cell_text(c,
-              of->has_connectors ? connect_describe_topic(of->m, row->id.name, TEXT_BUFFER) : "");
+    cell_text(c, connect_uses_topic(row->item)
+                     ? connect_describe_topic(of->m, row->id.name, TEXT_BUFFER)
+                     : "");
 }
 
 static const struct column connectors_column = {"connectors", 10, 30,
@@ -130,14 +131,14 @@ static const struct column connectors_column = {"connectors", 10, 30,
 
 static void add_optional_columns(struct view *v)
 {
-    if (ARRAY_ANY(t, v->model->topics, v->model->topic_count, t->mirror != NULL)) {
+    if (ARRAY_ANY(t, v->model->topics, v->model->topic_count, mirror_of(t) != NULL)) {
         view_insert_columns(v, "size", &mirror_column, 1);
     }
-    if (v->model->connect != NULL) {
+    if (connect_is_polled(v->model)) {
         view_insert_columns(v, "size", &connectors_column, 1);
     }
     if (ARRAY_ANY(t, v->model->topics, v->model->topic_count,
-                  t->partition_count > 0 && t->partitions->backup != NULL)) {
+                  t->partition_count > 0 && backup_of(t->partitions) != NULL)) {
         view_insert_columns(v, "size", &exposure_column, 1);
     }
     if (tiering_is_used(v->model)) {
@@ -158,7 +159,7 @@ static void load(struct view *v)
     }
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
-        if ((!lists_mirrors || t->mirror != NULL) && (!t->internal || !v->hide_internal) &&
+        if ((!lists_mirrors || mirror_of(t) != NULL) && (!t->internal || !v->hide_internal) &&
             model_reason_of_topic(v->scope.reason, t) &&
             (v->scope.word_count == 0 || fnmatch(v->scope.words[0], t->name, 0) == 0)) {
             table_add(&v->table, (struct row){{t->name, 0}, t, &by_topic[i]});

@@ -16,12 +16,12 @@
 #include "console/core/views/view.h"
 #include "tests/support/test_main.h"
 
-enum { LINE_COLUMNS = 130, ROW_COUNT = MODEL_REASON_COUNT - 1 };
+enum { LINE_COLUMNS = 130 };
 
-static const struct health_condition *first_row(void)
-{
-    return health_condition_of(MODEL_REASON_UNREACHABLE);
-}
+/* Loops over the rows of the core and of the features, in their order. */
+#define FOR_EACH_ROW(c)                                                                            \
+    HEALTH_EACH(c##_id)                                                                            \
+        for (const struct health_condition *c = health_condition_of(c##_id); c != NULL; c = NULL)
 
 static int count_alerts(const struct health_condition *c)
 {
@@ -30,7 +30,7 @@ static int count_alerts(const struct health_condition *c)
 
 static void test_rows_are_complete(UNUSED void **state)
 {
-    FOR_EACH(c, first_row(), ROW_COUNT) {
+    FOR_EACH_ROW(c) {
         assert_true(c->key != NULL && c->what != NULL && c->cause != NULL && c->advice != NULL);
         assert_int_equal(strspn(c->key, "abcdefghijklmnopqrstuvwxyz_"), strlen(c->key));
         if ((count_alerts(c) > 0) == (c->no_alert != NULL)) {
@@ -40,7 +40,10 @@ static void test_rows_are_complete(UNUSED void **state)
             assert_true(starts_with(a->name, "Barnabas"));
             assert_true(a->expr != NULL && a->summary != NULL && a->runbook != NULL);
         }
-        FOR_EACH(earlier, first_row(), c - first_row()) {
+        FOR_EACH_ROW(earlier) {
+            if (!health_precedes(earlier_id, c_id)) {
+                continue;
+            }
             assert_string_not_equal(earlier->key, c->key);
             FOR_EACH(a, c->alerts, count_alerts(c)) {
                 assert_false(ARRAY_ANY(b, earlier->alerts, count_alerts(earlier),
@@ -53,7 +56,7 @@ static void test_rows_are_complete(UNUSED void **state)
 /* The overview looks a condition's view up by name, but only once that condition occurs. */
 static void test_every_row_names_an_existing_view(UNUSED void **state)
 {
-    for (enum model_reason_id id = MODEL_REASON_NONE + 1; id < MODEL_REASON_COUNT; id++) {
+    HEALTH_EACH(id) {
         const char *name = health_condition_of(id)->view;
         if (name != NULL &&
             FIND_INDEX(i, VIEW_COUNT, str_equal(view_ops_of((enum view_id)i)->name, name)) < 0) {
@@ -65,10 +68,11 @@ static void test_every_row_names_an_existing_view(UNUSED void **state)
 static void test_the_check_can_detect_every_row(UNUSED void **state)
 {
     /* model_reasons() itself tests the first row, the last row and the quorum. */
-    FOR_EACH(c, first_row() + 1, ROW_COUNT - 2) {
-        if (c != health_condition_of(MODEL_REASON_NO_QUORUM) && c->of_partition == NULL &&
-            c->of_topic == NULL && c->of_broker == NULL && c->of_dir == NULL &&
-            c->of_group == NULL && c->of_voter == NULL && c->count == NULL && c->count_of == NULL &&
+    FOR_EACH_ROW(c) {
+        if (c_id != MODEL_REASON_UNREACHABLE && c_id != MODEL_REASON_UNREAD &&
+            c_id != MODEL_REASON_NO_QUORUM && c->of_partition == NULL && c->of_topic == NULL &&
+            c->of_broker == NULL && c->of_dir == NULL && c->of_group == NULL &&
+            c->of_voter == NULL && c->count == NULL && c->count_of == NULL &&
             node_condition_find(c->key) == NULL) {
             fail_msg("neither the console nor a node detects %s", c->key);
         }
@@ -128,7 +132,7 @@ static void test_alert_rules_are_current(UNUSED void **state)
                  "console/core/health/health_conditions.c.\n"
                  "# Give each cluster its own job, with a name that begins with \"barnabas\".\n"
                  "groups:\n  - name: barnabas\n    rules:");
-    FOR_EACH(c, first_row(), ROW_COUNT) {
+    FOR_EACH_ROW(c) {
         FOR_EACH(a, c->alerts, count_alerts(c)) {
             bytes_printf(&out, "\n      - alert: %s\n        expr: |\n", a->name);
             add_wrapped(&out, 10, a->expr);
@@ -161,7 +165,7 @@ static void test_runbook_is_current(UNUSED void **state)
 {
     LOCAL_BYTES(out);
     bytes_printf(&out, "\n| Key | Severity | Meaning | Advice | Alerts |\n|---|---|---|---|---|\n");
-    FOR_EACH(c, first_row(), ROW_COUNT) {
+    FOR_EACH_ROW(c) {
         bytes_printf(&out, "| `%s` | %s | %s: %s | ", c->key, model_severity_name(c->severity),
                      c->what, c->cause);
         add_advice(&out, c->advice);
@@ -174,7 +178,7 @@ static void test_runbook_is_current(UNUSED void **state)
         bytes_printf(&out, " |\n");
     }
     bytes_printf(&out, "\n## Runbook\n");
-    FOR_EACH(c, first_row(), ROW_COUNT) {
+    FOR_EACH_ROW(c) {
         FOR_EACH(a, c->alerts, count_alerts(c)) {
             bytes_printf(&out, "\n### %s\n\n", a->name);
             add_wrapped(&out, 0, a->runbook);

@@ -261,7 +261,7 @@ static void show_every_kind(void)
     struct model *m = model_copy(model);
     struct err_text why;
     model_freeze(m);
-    m->connect = &connect;
+    connect_facts_of(m)->polled = &connect;
     m->clients = &clients;
     m->events = &event;
     m->event_count = 1;

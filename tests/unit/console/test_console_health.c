@@ -183,9 +183,8 @@ static void test_health_counts_match_predicates(void **state)
         }
         m->parts[MODEL_CLUSTER].read_ms = 1;
         model_freeze(m);
-        for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
-            assert_int_equal(m->counted[id],
-                             model_reason_of_partition((enum model_reason_id)id, p));
+        HEALTH_EACH(id) {
+            assert_int_equal(m->counted[id], model_reason_of_partition(id, p));
         }
         model_unref(m);
     }

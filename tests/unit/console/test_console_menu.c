@@ -95,9 +95,8 @@ static void show_busy_cluster(void)
     m->brokers[0].alive = !has_stopped_broker;
     model_freeze(m);
     m->transactions = (struct model_transactions){&transaction, .count = 1};
-    m->restores = &restore;
-    m->restore_count = 1;
-    m->connect = &connect;
+    *backup_restores(m) = (struct backup_restores){&restore, 1};
+    connect_facts_of(m)->polled = &connect;
     m->healing = &healing;
     g->type = "streams";
     for (struct model_offset *o = g->offsets; o < g->offsets + g->offset_count; o++) {

@@ -182,11 +182,29 @@ static bool raise_on_mirror(struct model *m, enum model_reason_id id)
     if (!mirror_is_reason(id)) {
         return false;
     }
-    m->topics->mirror = NEW(topic_mirror, "west", .text = "a message");
+    mirror_facts_of(m->topics)->mirror = NEW(topic_mirror, "west", .text = "a message");
     while (!model_reason_of_topic(id, m->topics)) {
-        m->topics->mirror->status++;
+        mirror_of(m->topics)->status++;
     }
     return true;
+}
+
+static bool raise_on_backup(struct model *m, enum model_reason_id id)
+{
+    if (id == health_condition_find("backup_problem")) {
+        struct partition_backup *backup = NEW(partition_backup, .target_ms = 1000);
+        backup->health = NEW(partition_backup_health, .state = BACKUP_STATE_DAMAGED);
+        backup_facts_of_partition(m->topics->partitions)->backup = backup;
+        return true;
+    }
+    if (id == health_condition_find("backup_missing")) {
+        model_set_topics(m, 2)->name = "orders";
+        m->topics[1].name = "payments";
+        backup_facts_of_topic(&m->topics[0])->choice = BACKUP_CHOICE_UNSET;
+        backup_facts_of_topic(&m->topics[1])->choice = BACKUP_CHOICE_ON;
+        return true;
+    }
+    return false;
 }
 
 static bool raise_by_acks_one(struct model *m, enum model_reason_id id)
@@ -226,16 +244,6 @@ static bool raise_on_partition(struct model *m, enum model_reason_id id)
         return true;
     case MODEL_REASON_TIERING:
         p->tiering = NEW(partition_tiering, .failure.since_ms = 1);
-        return true;
-    case MODEL_REASON_BACKUP:
-        p->backup = NEW(partition_backup, .target_ms = 1000);
-        p->backup->health = NEW(partition_backup_health, .state = BACKUP_STATE_DAMAGED);
-        return true;
-    case MODEL_REASON_NO_BACKUP:
-        model_set_topics(m, 2)->name = "orders";
-        m->topics[1].name = "payments";
-        m->topics[0].backup_choice = BACKUP_CHOICE_UNSET;
-        m->topics[1].backup_choice = BACKUP_CHOICE_ON;
         return true;
     case MODEL_REASON_HANGING:
         m->transactions.count = 1;
@@ -371,17 +379,18 @@ static void test_every_named_object_is_a_problem_row(UNUSED void **state)
 {
     static bool (*const raise_functions[])(struct model *, enum model_reason_id) = {
         raise_on_broker, raise_on_disk,   raise_on_mirror,   raise_on_partition, raise_on_voter,
-        raise_by_client, raise_by_report, raise_by_acks_one, raise_by_restart};
+        raise_by_client, raise_by_report, raise_by_acks_one, raise_by_restart,   raise_on_backup};
     /* These lines have only counts, or objects of other kinds. */
-    static const enum model_reason_id nameless[] = {
-        MODEL_REASON_NO_QUORUM,           MODEL_REASON_OFFLINE,
-        MODEL_REASON_SPACE_WAIT,          MODEL_REASON_OVER_POLICY,
-        MODEL_REASON_CONNECT_UNAVAILABLE, MODEL_REASON_CONNECTOR_FAILED,
-        MODEL_REASON_INTERRUPTED,         MODEL_REASON_NOT_PREFERRED,
-        MODEL_REASON_THROTTLED,           MODEL_REASON_REASSIGNING,
-        MODEL_REASON_GROUP_IDLE};
-    for (enum model_reason_id id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
-        bool is_covered = ARRAY_CONTAINS(nameless, ARRAY_LENGTH(nameless), id);
+    static const char *const nameless[] = {"cluster_unreachable",  "no_quorum",
+                                           "partitions_offline",   "waiting_for_disk_space",
+                                           "policy_exceeded",      "connect_unavailable",
+                                           "connector_failed",     "change_interrupted",
+                                           "leader_not_preferred", "replication_throttled",
+                                           "reassignment_running", "group_idle",
+                                           "not_checked"};
+    HEALTH_EACH(id) {
+        bool is_covered = ARRAY_ANY(key, nameless, ARRAY_LENGTH(nameless),
+                                    str_equal(*key, health_condition_of(id)->key));
         for (size_t i = 0; i < ARRAY_LENGTH(raise_functions); i++) {
             struct model *m = new_cluster();
             if (raise_functions[i](m, id)) {

@@ -352,13 +352,14 @@ static void test_added_partition_keeps_backup_state(void **state)
     struct model *m = model_new();
     apply_cluster(m);
     struct partition_backup backup = {0};
-    model_find_partition(m, "orders", 0)->backup = &backup;
+    backup_facts_of_partition(model_find_partition(m, "orders", 0))->backup = &backup;
     struct metadata_response_partition partitions[] = {{.leader_id = 2}, {.partition_index = 1}};
     struct metadata_response_topic topic = {.name = wire_str("orders"),
                                             .partitions = {partitions, 2}};
     apply_metadata(
         m, &(struct metadata_response){.cluster_id = wire_str("c"), .topics = {&topic, 1}}, NOW_MS);
-    assert_ptr_equal(model_find_partition(m, "orders", 0)->backup, &backup);
+    assert_ptr_equal(backup_facts_of_partition(model_find_partition(m, "orders", 0))->backup,
+                     &backup);
     assert_int_equal(model_find_partition(m, "orders", 0)->leader, 2);
     model_unref(m);
 }

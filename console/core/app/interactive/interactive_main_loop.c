@@ -86,7 +86,7 @@ static void update_poll_scope(struct app *app)
     struct poll_scope scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
     scope.standard_apis = app->records.target.standard_apis;
     scope.broken_links &= !scope.standard_apis;
-    scope.connect = app->target.settings;
+    scope.services = app->target.settings;
     poll_set_scope(app->session.poll, &scope);
 }
 

@@ -6,7 +6,6 @@
 #include "console/client/config/cluster_context.h"
 #include "console/client/config/connection_options.h"
 #include "console/core/poller/poller.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/text/causes.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };
@@ -18,7 +17,7 @@ struct monitored_cluster {
     struct connection_options *way;
     struct poll *poll; /* NULL if the connection could not be configured. */
     struct health_summary {
-        bool awaits_connect;
+        bool awaits_services;
         enum model_health verdict;
         int64_t taken_ms;
         char top_problem[MESSAGE_BYTES]; /* The most severe health problem. */
@@ -45,8 +44,7 @@ static void on_snapshot(void *ctx, const struct model *m)
     int count = model_causes(m, causes);
     w->newest =
         (struct health_summary){.verdict = model_evaluate_health(m), .taken_ms = m->taken_ms};
-    w->newest.awaits_connect = ARRAY_ANY(c, connect_of(m)->clusters, connect_of(m)->cluster_count,
-                                         c->read_ms == 0 && c->error == NULL);
+    w->newest.awaits_services = m->awaits_services;
     const struct model_cause *top =
         ARRAY_FIND(c, causes, count, c->reason != MODEL_REASON_GROUP_IDLE);
     if (top != NULL) {
@@ -84,7 +82,7 @@ static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
         return;
     }
     struct poll_scope scope = {.parts = MODEL_HEALTH_PARTS,
-                               .connect = w->target.settings,
+                               .services = w->target.settings,
                                .standard_apis = w->target.standard_apis};
     poll_set_interval(w->poll, CONTEXT_MONITOR_INTERVAL_MS);
     poll_set_scope(w->poll, &scope);
@@ -156,7 +154,7 @@ const struct view_contexts *multi_cluster_monitor_rows(const struct multi_cluste
 bool multi_cluster_monitor_all_reported(const struct multi_cluster_monitor *c)
 {
     return !ARRAY_ANY(cluster, c->clusters, c->count,
-                      (cluster->completed.taken_ms == 0 || cluster->completed.awaits_connect) &&
+                      (cluster->completed.taken_ms == 0 || cluster->completed.awaits_services) &&
                           cluster->why[0] == '\0');
 }
 

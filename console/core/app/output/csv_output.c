@@ -5,6 +5,7 @@
 #include "console/base/json_strings.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/change_journal/change_list.h"
+#include "console/core/snapshot/connect.h"
 #include "console/core/term/column.h"
 #include "console/core/text/summary_fields.h"
 

@@ -217,7 +217,7 @@ static json_t *rows_of(const struct model *m, struct view_target to)
                                       : json_of_struct(v->table.fields, m, row->owner, row->item));
         }
     }
-    if (v->ops->rows == OBJECT_PARTITION && to.topic != NULL && m->connect != NULL) {
+    if (v->ops->rows == OBJECT_PARTITION && to.topic != NULL && connect_is_polled(m)) {
         json_auto_t *users = json_object();
         FOR_EACH_CONNECTOR(c, m) {
             if (connector_uses_topic(c, to.topic)) {

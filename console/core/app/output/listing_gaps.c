@@ -1,5 +1,6 @@
 #include "console/core/app/output/listing_gaps.h"
 
+#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/storage/backup.h"
 
 static const struct listing listings[VIEW_COUNT] = {
@@ -35,9 +36,9 @@ static const struct listing listings[VIEW_COUNT] = {
     [VIEW_DAMAGE] = {.needs = NEEDS_ALL_BROKERS | NEEDS_DAMAGE},
     [VIEW_CLIENTS] = {.needs = NEEDS_LIVE_BROKERS | NEEDS_GROUPS | NEEDS_CLIENTS},
     [VIEW_WHAT_IF] = {.polls_restart_safety = true},
-    [VIEW_CONNECTOR] = {.connect_detail = CONNECT_CONFIG},
-    [VIEW_CONNECTOR_OFFSETS] = {.connect_detail = CONNECT_OFFSETS},
-    [VIEW_CONNECTOR_PLUGINS] = {.connect_detail = CONNECT_PLUGINS},
+    [VIEW_CONNECTOR] = {.service_detail = CONNECT_CONFIG},
+    [VIEW_CONNECTOR_OFFSETS] = {.service_detail = CONNECT_OFFSETS},
+    [VIEW_CONNECTOR_PLUGINS] = {.service_detail = CONNECT_PLUGINS},
 };
 
 const struct listing *listing_of(enum view_id id)

@@ -13,7 +13,7 @@ struct listing {
     bool polls_restart_safety;
     bool shows_group_status; /* A shell command samples until each group has one. */
     bool mentions_connectors;
-    enum connect_detail connect_detail;
+    int service_detail;
 };
 
 const struct listing *listing_of(enum view_id id);

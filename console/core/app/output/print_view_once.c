@@ -6,7 +6,6 @@
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 #include "console/base/time_format.h"
-#include "console/client/config/connect_config.h"
 #include "console/core/app/interactive/multi_cluster_monitor.h"
 #include "console/core/app/interactive/recording_playback.h"
 #include "console/core/app/output/csv_output.h"
@@ -20,7 +19,6 @@
 #include "console/core/health/group_progress.h"
 #include "console/core/health/group_readiness.h"
 #include "console/core/model/derive.h"
-#include "console/core/poller/connect_poller.h"
 #include "console/core/poller/identify_contexts.h"
 #include "console/core/poller/session.h"
 #include "console/core/recording/recording.h"
@@ -29,6 +27,7 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
 #include "console/core/snapshot/links.h"
+#include "console/core/snapshot/storage/backup.h"
 #include "console/core/snapshot/timeline.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/set_aside_filter.h"
@@ -320,7 +319,7 @@ static int64_t listing_duration_ms(const struct options *o, const struct model *
     bool awaits_probe = m->taken_ms == m->first_ms &&
                         ARRAY_ANY(b, m->brokers, m->broker_count,
                                   b->fenced && broker_status_of(b)->contact == CONTACT_SILENT);
-    bool retries = view_ops_of(o->view)->rows_from != MODEL_CONNECT &&
+    bool retries = (services_parts() >> view_ops_of(o->view)->rows_from & 1) == 0 &&
                    (model_count(m).brokers_missing == 0 || awaits_probe) &&
                    m->counted[MODEL_REASON_UNRESPONSIVE] == 0 &&
                    command_target_parse(&target, o->command, o->words, o->word_count, &text) &&
@@ -439,17 +438,17 @@ static void format_poll_error(const struct once *o, const struct options *option
              TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error), advice);
 }
 
-/* Returns `m`, which it releases, with the results of Kafka Connect. Unless they are required, it
+/* Returns `m`, which it releases, with the results of the services. Unless they are required, it
  * waits only briefly for them. `m` is NULL if no broker has responded. */
-static const struct model *add_connect_results(struct once *o, const struct model *m,
+static const struct model *add_service_results(struct once *o, const struct model *m,
                                                bool is_required)
 {
     enum { GRACE_MS = 1500, STEP_MS = 5 };
     int64_t grace_ms = o->options->has_timeout ? options_stage_ms(o->options) : GRACE_MS;
-    const struct connect_poller *connect = poll_connect_poller(o->session.poll);
+    const struct services *services = poll_services(o->session.poll);
     poll_set_paused(o->session.poll, true);
     o->duration_ms = NULL;
-    while (connect_poller_is_loading(connect) &&
+    while (services_are_loading(services) &&
            (is_required || uv_now(&o->session.loop) < o->began_ms + (uint64_t)grace_ms)) {
         session_set_deadline(&o->session, STEP_MS);
         session_run(&o->session);
@@ -457,8 +456,8 @@ static const struct model *add_connect_results(struct once *o, const struct mode
     struct model *draft = m != NULL ? model_copy(m) : model_new();
     draft->loading = m != NULL && m->loading;
     draft->unreachable_ms = m != NULL ? m->unreachable_ms : clock_ms();
-    draft->derived = true; /* No derived value depends on Kafka Connect. */
-    connect_poller_apply(connect, draft, true);
+    draft->derived = true; /* No derived value of the core depends on them. */
+    services_apply(services, draft, true);
     model_freeze(draft);
     model_unref(m);
     return draft;
@@ -489,18 +488,17 @@ static int run_poller(struct once *o, struct poll_scope *scope, const struct mod
     session_set_deadline(&o->session, options->timeout_ms);
     poll_set_interval(o->session.poll, POLL_MIN_GAP_MS);
     scope->standard_apis = options->target.standard_apis;
-    struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
-    bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
-    scope->connect = connect_config_list(scope->connect, endpoints) > 0 ? scope->connect : NULL;
+    bool shows_service = (scope->parts & services_parts()) != 0;
+    scope->services = services_are_configured(scope->services, NULL, NULL) ? scope->services : NULL;
     poll_set_scope(o->session.poll, scope);
     struct change_notices notices = {0};
     poll_set_annotator(o->session.poll, reports_health ? change_notices_apply : NULL, &notices);
     session_run(&o->session);
     format_poll_error(o, options, why);
     *m = o->session.model == NULL ? NULL : model_ref(o->session.model);
-    if (poll_connect_poller(o->session.poll) != NULL && (*m != NULL || shows_connect)) {
-        *m = add_connect_results(o, *m,
-                                 shows_connect ||
+    if (poll_services(o->session.poll) != NULL && (*m != NULL || shows_service)) {
+        *m = add_service_results(o, *m,
+                                 shows_service ||
                                      (options->check && options->check_group == NULL &&
                                       model_evaluate_health(*m) != MODEL_HEALTH_CRITICAL));
     }
@@ -626,23 +624,19 @@ int print_contexts_run(const struct options *o)
     return fflush(stdout) == 0 ? status : 1;
 }
 
-/* Adds Kafka Connect to the scope of the views that show or mention connectors. Returns false if
- * the view needs a Connect cluster that the settings do not define. */
-static bool add_connect_scope(const struct options *o, struct poll_scope *scope,
+/* Adds the services to the scope of the views that show or mention their objects. Returns false if
+ * the view needs a service that the settings do not define. */
+static bool add_service_scope(const struct options *o, struct poll_scope *scope,
                               struct err_text *text)
 {
-    struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
-    bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
+    bool shows_service = (scope->parts & services_parts()) != 0;
     if (listing_of(o->view)->mentions_connectors) {
-        scope->connect_detail = CONNECT_NO_DETAIL;
-    } else if (!shows_connect && !(describes_topic(o) && o->format != FORMAT_CSV)) {
+        scope->service_detail = SERVICE_STATES;
+    } else if (!shows_service && !(describes_topic(o) && o->format != FORMAT_CSV)) {
         return true;
     }
-    scope->connect = o->target.settings;
-    err_set(text, CONNECT_UNCONFIGURED_TEXT);
-    return scope->connector != NULL
-               ? connect_config_resolve(scope->connect, scope->connector, endpoints, text) != NULL
-               : !shows_connect || connect_config_list(scope->connect, endpoints) > 0;
+    scope->services = o->target.settings;
+    return !shows_service || services_are_configured(scope->services, scope->service_subject, text);
 }
 
 bool print_view_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
@@ -696,7 +690,7 @@ static int print_listing(const struct options *o, const struct model *m, struct 
     /* A controller endpoint reports only the quorum, not cluster metadata. */
     bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || m->timeline != NULL ||
                     view_ops_of(o->view)->rows == OBJECT_QUORUM_NODE ||
-                    (parts >> MODEL_CONNECT & 1) != 0;
+                    (parts & services_parts()) != 0;
     int status = has_data ? print_snapshot(o, m, target, &gaps) : 3;
     report_gaps(&gaps);
     return status;
@@ -734,7 +728,7 @@ int print_view_run(const struct options *options)
     if (describes_topic(options)) {
         poll_scope_add_settings(&scope, target.topic, target.broker);
     }
-    if (options->replay == NULL && !add_connect_scope(options, &scope, &text)) {
+    if (options->replay == NULL && !add_service_scope(options, &scope, &text)) {
         PRINT_ERROR("%s", TEXT_SAFE(text.text));
         poll_scope_free(&scope);
         return 2;

@@ -186,48 +186,22 @@ static bool update_in_place(struct model *draft, struct model_topic *t,
     return true;
 }
 
-static void keep_configs(struct model *draft, struct model_topic *t,
-                         const struct model_topic *previous)
-{
-    t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
-    t->retention_ms = previous == NULL ? MODEL_UNKNOWN : previous->retention_ms;
-    t->retention_bytes = previous == NULL ? MODEL_UNKNOWN : previous->retention_bytes;
-    t->unclean_election = previous != NULL && previous->unclean_election;
-    t->ignores_adding_replicas = previous != NULL && previous->ignores_adding_replicas;
-    t->is_tiered = previous != NULL && previous->is_tiered;
-    t->backup_choice = previous == NULL ? BACKUP_CHOICE_UNREAD : previous->backup_choice;
-    if (previous != NULL) {
-        t->responds_early = previous->responds_early;
-        t->acks_one_read_ms = previous->acks_one_read_ms;
-    }
-    t->overrides = previous == NULL ? NULL : previous->overrides;
-    t->mirror = previous == NULL ? NULL : previous->mirror;
-    t->throttled = previous != NULL && previous->throttled;
-    for (int i = 0; i < 2 && t->throttled; i++) {
-        const char *list = previous->throttled_replicas[i];
-        t->throttled_replicas[i] = arena_strdup_or_null(&draft->arena, list);
-    }
-    t->inherited_cleanup = previous == NULL ? 0 : previous->inherited_cleanup;
-    for (int i = 0; i < CLEANUP_SETTINGS && previous != NULL; i++) {
-        t->cleanup[i] = arena_strdup_or_null(&draft->arena, previous->cleanup[i]);
-    }
-}
-
 static void read_topic(struct model *draft, struct model_topic *t, const struct model *old,
                        const struct metadata_response_topic *from)
 {
     char *name = wire_str_dup(&draft->arena, from->name);
     const struct model_topic *previous = model_find_topic(old, name);
+    /* A different topic id means that the topic was recreated, so the old data does not apply. */
+    previous = previous != NULL && uuid_equal(&previous->id, &from->topic_id) ? previous : NULL;
+    if (previous != NULL) {
+        *t = *previous; /* It belongs to the same arena, and has all that Metadata lacks. */
+        t->error = NULL;
+        t->denied = t->is_idle = false;
+        t->unsafe_cleanup = 0;
+    }
     t->name = name;
     t->id = from->topic_id;
     t->internal = from->is_internal || strcmp(name, TIERING_METADATA_TOPIC) == 0;
-    /* A different topic id means that the topic was recreated, so the old data does not apply. */
-    previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
-    keep_configs(draft, t, previous);
-    if (previous != NULL) {
-        t->newest_record = previous->newest_record;
-        t->recent_rates = previous->recent_rates;
-    }
     if (from->error_code != KAFKA_NONE) {
         t->denied = is_authorization_error(from->error_code);
         t->error = kafka_error_name(from->error_code);

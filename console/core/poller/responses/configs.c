@@ -3,7 +3,9 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_log_dirs.h"
+#include "console/core/feature.h"
 #include "console/core/poller/responses/numbers.h"
+#include "console/core/poller/responses/polling.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/poller/responses/tiering.h"
 #include "console/core/snapshot/draft.h"
@@ -12,7 +14,7 @@
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 
-static int64_t parse_number(struct wire_str text)
+int64_t configs_parse_number(struct wire_str text)
 {
     char digits[32];
     char *end = NULL;
@@ -50,27 +52,20 @@ static void read_retention(struct model_topic *t,
     FOR_EACH_ITEM(c, from->configs) {
         bool is_time = wire_str_is(c->name, cleanup_setting_names[CLEANUP_MS]);
         if (is_time || wire_str_is(c->name, cleanup_setting_names[CLEANUP_BYTES])) {
-            int64_t limit = parse_number(c->value);
+            int64_t limit = configs_parse_number(c->value);
             *(is_time ? &t->retention_ms : &t->retention_bytes) =
                 model_known(limit) && !is_only_compacted ? limit : MODEL_NONE;
         }
     }
 }
 
-static enum backup_choice read_backup_choice(const struct describe_configs_response_result *from)
+static void read_facts(struct model_topic *t, const struct describe_configs_response_result *from)
 {
-    enum backup_choice choice =
-        from->error_code == KAFKA_NONE ? BACKUP_CHOICE_UNSET : BACKUP_CHOICE_UNREAD;
-    FOR_EACH_ITEM(c, from->configs) {
-        if (wire_str_is(c->name, "remote.backup.target.ms") && c->config_source != SOURCE_DEFAULT) {
-            return parse_number(c->value) > 0 ? BACKUP_CHOICE_ON : BACKUP_CHOICE_OFF;
-        }
-        /* An operator confirms the removal of a target with this setting. */
-        if (wire_str_is(c->name, "remote.log.delete.on.disable") && wire_str_is(c->value, "true")) {
-            choice = BACKUP_CHOICE_OFF;
+    FEATURES_EACH(polling, polling) {
+        if (polling->read_topic_settings != NULL) {
+            polling->read_topic_settings(t, from);
         }
     }
-    return choice;
 }
 
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
@@ -94,12 +89,12 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
         t->responds_early &= from->error_code != KAFKA_NONE; /* A full list omits the default. */
         read_retention(t, from);
-        t->backup_choice = (int)read_backup_choice(from);
+        read_facts(t, from);
         FOR_EACH_ITEM(c, from->configs) {
             read_cleanup(draft, t, c);
             bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");
             if (wire_str_is(c->name, "min.insync.replicas")) {
-                t->min_insync = parse_number(c->value);
+                t->min_insync = configs_parse_number(c->value);
             } else if (wire_str_is(c->name, "unclean.leader.election.enable")) {
                 t->unclean_election = wire_str_is(c->value, "true");
             } else if (wire_str_is(c->name, "acks.one.early.response")) {
@@ -126,7 +121,7 @@ static void read_static_voters(struct model *draft, char *list)
     for (char *voter = strtok_r(list, ", ", &rest); voter != NULL;
          voter = strtok_r(NULL, ", ", &rest)) {
         voter[strcspn(voter, "@")] = '\0';
-        int64_t id = parse_number(wire_str(voter));
+        int64_t id = configs_parse_number(wire_str(voter));
         if (model_known(id) && id <= INT32_MAX) {
             q->nodes[q->node_count++] = (struct model_voter){.node = (int32_t)id,
                                                              .voter = true,
@@ -171,7 +166,7 @@ static const char *convert_synonym(struct arena *arena, struct wire_str name,
                       : has_suffix(synonym, ".hours")   ? 3600000
                       : has_suffix(synonym, ".minutes") ? 60000
                                                         : 1;
-    int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(text);
+    int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : configs_parse_number(text);
     if (!model_known(value) || value > INT64_MAX / unit_ms) {
         return wire_str_dup(arena, text);
     }

@@ -1,6 +1,7 @@
 #include "console/core/poller/responses/mirrors.h"
 
 #include "common/wire/mirror.h"
+#include "common/wire/statistics.h"
 #include "console/core/snapshot/mirrors.h"
 
 static int64_t quantity_of(int64_t number)
@@ -35,18 +36,36 @@ void apply_mirror_statistics(struct model *draft,
                              int64_t now_ms)
 {
     LOCAL_ARENA(scratch);
-    draft->mirrors_read_ms = now_ms;
-    draft->omitted_mirror_count = MAX(section->omitted_count, 0);
+    mirrors_summary(draft)->read_ms = now_ms;
+    mirrors_summary(draft)->omitted_count = MAX(section->omitted_count, 0);
     FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
-        t->mirror = NULL;
+        mirror_facts_of(t)->mirror = NULL;
     }
     FOR_EACH_ITEM(from, section->topics) {
         struct model_topic *t = from->name.size > 0
                                     ? model_find_topic(draft, wire_str_dup(&scratch, from->name))
                                     : NULL;
-        if (t != NULL && t->mirror == NULL && uuid_equal(&t->id, &from->topic_id)) {
+        if (t != NULL && mirror_of(t) == NULL && uuid_equal(&t->id, &from->topic_id)) {
             struct topic_mirror mirror = read_mirror(draft, &scratch, from);
-            t->mirror = arena_dup(&draft->arena, &mirror, sizeof mirror);
+            mirror_facts_of(t)->mirror = arena_dup(&draft->arena, &mirror, sizeof mirror);
         }
     }
 }
+
+static int32_t choose_sections(UNUSED const struct poll *p, int32_t sections)
+{
+    return (sections & (STATISTICS_BROKER | STATISTICS_PARTITIONS)) != 0 ? STATISTICS_MIRRORS : 0;
+}
+
+static void read_statistics(const struct statistics_page *page,
+                            const struct describe_statistics_response *r)
+{
+    if (r->mirrors != NULL && !r->has_more) {
+        apply_mirror_statistics(page->draft, r->mirrors, page->now_ms);
+    }
+}
+
+const struct feature_polling mirror_polling = {
+    .choose_sections = choose_sections,
+    .read_statistics = read_statistics,
+};

@@ -59,6 +59,8 @@ void apply_high_watermark_holders(struct model *draft);
 /* Applies a ListOffsets response for the timestamp `at_ms`. */
 void apply_offsets_for_time(struct model *draft, int64_t at_ms,
                             const struct list_offsets_response *r);
+/* Returns MODEL_UNKNOWN unless the setting's value is a number of at least 0. */
+int64_t configs_parse_number(struct wire_str text);
 /* Applies the topic configs that every view needs, such as min.insync.replicas and throttles. */
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
                           int64_t now_ms);

@@ -2,7 +2,9 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/statistics.h"
+#include "console/core/feature.h"
 #include "console/core/poller/responses/numbers.h"
+#include "console/core/poller/responses/polling.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/poller/responses/tiering.h"
 #include "console/core/snapshot/draft.h"
@@ -11,15 +13,8 @@
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 
-struct page {
-    struct model *draft;
-    struct model_broker *broker;
-    int64_t uptime_ms;
-    int64_t now_ms;
-};
-
 /* Adds the replica's growth to the totals that DescribeLogDirs last reported. */
-static void read_size(const struct page *page, struct model_replica *r,
+static void read_size(const struct statistics_page *page, struct model_replica *r,
                       const struct describe_statistics_response_partition *from)
 {
     struct model_broker *b = page->broker;
@@ -38,7 +33,7 @@ static void read_size(const struct page *page, struct model_replica *r,
     r->size_bytes = from->size_bytes;
 }
 
-static void read_follower(const struct page *page, const struct model_partition *p,
+static void read_follower(const struct statistics_page *page, const struct model_partition *p,
                           struct model_replica *r,
                           const struct describe_statistics_response_follower *from)
 {
@@ -59,7 +54,18 @@ static void read_follower(const struct page *page, const struct model_partition 
     }
 }
 
-static bool read_partition(const struct page *page, struct model_partition *p,
+static void read_facts(const struct statistics_page *page, struct model_partition *p,
+                       const struct describe_statistics_response_partition *from)
+{
+    p->needs_attention = false;
+    FEATURES_EACH(polling, polling) {
+        if (polling->read_partition != NULL) {
+            polling->read_partition(page, p, from);
+        }
+    }
+}
+
+static bool read_partition(const struct statistics_page *page, struct model_partition *p,
                            const struct describe_statistics_response_partition *from)
 {
     int32_t broker = page->broker->id;
@@ -81,7 +87,7 @@ static bool read_partition(const struct page *page, struct model_partition *p,
     p->bytes_in = model_or_unknown(from->bytes_in);
     p->bytes_out = model_or_unknown(from->bytes_out);
     apply_remote_log(page->draft, p, from->remote_log, page->uptime_ms, page->now_ms);
-    apply_backup(page->draft, p, from->backup, page->uptime_ms, page->now_ms);
+    read_facts(page, p, from);
     p->sampled_ms = own->sampled_ms = page->now_ms;
     for (int i = 0; i < p->replica_count; i++) {
         p->replicas[i].reported = &p->replicas[i] == own;
@@ -102,7 +108,7 @@ static bool read_partition(const struct page *page, struct model_partition *p,
 bool apply_partition_statistics(struct model *draft, struct model_broker *broker,
                                 const struct describe_statistics_response *r, int64_t now_ms)
 {
-    const struct page page = {draft, broker, r->uptime_ms, now_ms};
+    const struct statistics_page page = {draft, broker, r->uptime_ms, now_ms};
     LOCAL_ARENA(scratch);
     bool complete = true;
     FOR_EACH_ITEM(from, r->topics) {

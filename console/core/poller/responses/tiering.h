@@ -2,7 +2,6 @@
 #pragma once
 
 #include "common/wire/messages/describe_configs.h"
-#include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/list_offsets.h"
 #include "console/core/snapshot/model.h"
@@ -29,9 +28,3 @@ void apply_remote_log(struct model *draft, struct model_partition *p,
 void apply_remote_storage(struct model *draft, struct model_broker *b,
                           const struct describe_statistics_response_remote_storage *from,
                           int64_t uptime_ms, int64_t now_ms);
-void apply_backup(struct model *draft, struct model_partition *p,
-                  const struct describe_statistics_response_backup *from, int64_t uptime_ms,
-                  int64_t now_ms);
-
-/* Replaces the snapshot's restores. */
-void apply_restores(struct model *draft, const struct describe_restores_response *r);

@@ -1,10 +1,21 @@
 /* The fields of backups and restores. See rows.h for the notation. */
 #include "common/wire/messages/describe_backup.h"
-#include "common/wire/messages/list_blocked_principals.h"
-#include "common/wire/messages/list_deleted_topics.h"
 #include "console/base/time_format.h"
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/storage/backup.h"
+
+static struct field_value list_findings(const struct model_topic *t, struct arena *arena)
+{
+    struct model_cause findings[BACKUP_MAX_FINDINGS];
+    struct field_value list = {0};
+    int count = backup_health_describe(t, findings);
+    FOR_EACH(c, findings, count) {
+        value_append(arena, &list)->text =
+            arena_printf(arena, "%s%s%s%s%s", c->what, c->symptoms[0] != '\0' ? ": " : "",
+                         c->symptoms, c->remedy[0] != '\0' ? "; " : "", c->remedy);
+    }
+    return list;
+}
 
 /* clang-format off */
 #define OWNER struct partition_backup_health
@@ -22,7 +33,7 @@ static struct field_table backup_health_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct partition_backup
-struct field_table partition_backup_fields = TABLE(
+static struct field_table partition_backup_fields = TABLE(
     {1, AT(end_offset), FIELD_NUMBER, JSON("end_offset", COUNT, "A restore reaches this offset")},
     {2, AT(exposed_since_ms), FIELD_TIME,
         JSON("exposed_since_ms", TIME_OR_0, "When the oldest record beyond it arrived")},
@@ -59,6 +70,61 @@ struct field_table restore_fields = TABLE(
     {12, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the restore or the take-over fails")},
     {13, LIST(notes, note_count), .of = &note_fields,
         JSON("differences", LIST, "Up to 100 omissions, aborted transactions and changed offsets")},
+);
+#undef OWNER
+
+#define OWNER struct backup_restores
+struct field_table backup_restore_list_fields = TABLE(
+    {19, LIST(items, count), .of = &restore_fields},
+);
+#undef OWNER
+
+#define OWNER struct backup_broker_facts
+struct field_table backup_broker_fact_fields = TABLE(
+    {21, AT(foreign_owner), FIELD_TEXT},
+    {25, AT(description_error), FIELD_TEXT},
+);
+#undef OWNER
+
+#define OWNER struct backup_topic_facts
+struct field_table backup_topic_fact_fields = TABLE(
+    {15, AT(choice), FIELD_NUMBER},
+    {0, AT(lacks_backup), FIELD_FLAG},
+);
+#undef OWNER
+
+#define OWNER struct backup_partition_facts
+struct field_table backup_partition_fact_fields = TABLE(
+    {14, AT(backup), FIELD_OPTIONAL, .of = &partition_backup_fields, .after = "tiering",
+        JSON("backup", OBJECT, "`null` unless the topic is tiered or has a backup target")},
+);
+#undef OWNER
+
+#define OWNER struct model_topic
+GETTER(get_backup_state, backup_state_of(m, it))
+GETTER(get_backup_exposure, backup_totals_of(it).exposure_ms)
+GETTER(get_backup_target, backup_totals_of(it).target_ms)
+GETTER(get_backup_error, backup_error_of(m, it))
+GETTER(get_backup_check_age, backup_health_check_age_ms(m, it))
+GETTER(get_backup_unknown, backup_health_of(it).unknown_objects)
+GETTER(get_backup_findings, list_findings(it, at->arena))
+GETTER(get_backup_restore, value_object(backup_find_restore(m, it->name)))
+struct field_table backup_fields = TABLE(
+    {MEMBER(name), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {DERIVED(get_backup_state), OUTPUT("state", TEXT, "state",
+        "`ok`, `no backup`, `unchecked`, `damaged`, `records lost`, `target missed`, `failing`, "
+        "`restoring`, `borrowing`, `taking over`")},
+    {DERIVED(get_backup_exposure), OUTPUT("exposure_ms", DURATION, "exposure",
+        "The age of the oldest record that a restore would lack, or 0")},
+    {DERIVED(get_backup_target), OUTPUT("target_ms", DURATION, "target", "The limit for that age")},
+    {DERIVED(get_backup_error), JSON("error", TEXT, "Why the backup fails")},
+    {DERIVED(get_backup_check_age), OUTPUT("check_age_ms", DURATION, "checked",
+        "The age of the last complete check of the store; the highest of all partitions")},
+    {DERIVED(get_backup_unknown),
+        JSON("unknown_objects", COUNT, "Objects outside the log and its backup history")},
+    {DERIVED(get_backup_findings), JSON("findings", VALUES, "What the checks found, and remedies")},
+    {DERIVED(get_backup_restore), .of = &restore_fields,
+        JSON("restore", OBJECT, "`null` unless the topic was restored")},
 );
 #undef OWNER
 
@@ -128,42 +194,6 @@ struct field_table catalog_point_fields = TABLE(
     {MEMBER(size_bytes), OUTPUT("size_bytes", BYTES, "size", "Its segments, which points share")},
     {MEMBER(precedes_loss),
         OUTPUT("precedes_loss", FLAG, "before loss", "It stays until it is purged")},
-);
-#undef OWNER
-
-#define OWNER struct list_deleted_topics_response_topic
-GETTER(get_held_name, wire_str_dup(at->arena, it->name))
-GETTER(get_held_by, wire_str_dup(at->arena, it->deleted_by))
-GETTER(get_held_expiry, it->expires_ms > 0 ? it->expires_ms : MODEL_NONE)
-GETTER(get_held_backup, it->backup_expires_ms > 0 ? it->backup_expires_ms : MODEL_NONE)
-GETTER(get_held_since, it->deleted_ms > 0 ? it->deleted_ms : MODEL_NONE)
-GETTER(get_held_purge, it->purge_status.size > 0 ? wire_str_dup(at->arena, it->purge_status) : NULL)
-struct field_table held_topic_fields = TABLE(
-    {DERIVED(get_held_name), OUTPUT("topic", TEXT, "topic", "The topic")},
-    {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id")},
-    {MEMBER(partition_count), OUTPUT("partitions", COUNT, "partitions", "Its partitions")},
-    {MEMBER(lost_partition_count),
-        OUTPUT("lost_partitions", COUNT, "lost", "Those without a complete replica")},
-    {DERIVED(get_held_by), OUTPUT("deleted_by", PRINCIPAL, "deleted by", "A principal")},
-    {DERIVED(get_held_since), OUTPUT("deleted_ms", TIME, "deleted (UTC)", "When it was deleted")},
-    {DERIVED(get_held_expiry),
-        OUTPUT("expires_ms", TIME, "expires (UTC)", "Until then it is held, and can be undeleted")},
-    {DERIVED(get_held_backup),
-        OUTPUT("backup_expires_ms", TIME, "backup until", "Until then it has restore points")},
-    {MEMBER(incomplete_partition_count),
-        OUTPUT("incomplete_partitions", COUNT, "incomplete",
-               "The partitions whose restore points may lack the newest records")},
-    {DERIVED(get_held_purge), OUTPUT("purge", TEXT, "purge", "What an unfinished purge waits for")},
-);
-#undef OWNER
-
-#define OWNER struct list_blocked_principals_response_principal
-GETTER(get_blocked_name, wire_str_dup(at->arena, it->name))
-GETTER(get_blocked_by, wire_str_dup(at->arena, it->blocked_by))
-struct field_table blocked_user_fields = TABLE(
-    {DERIVED(get_blocked_name), OUTPUT("principal", PRINCIPAL, "principal", "The blocked user")},
-    {DERIVED(get_blocked_by), OUTPUT("blocked_by", PRINCIPAL, "blocked by", "A principal")},
-    {MEMBER(blocked_ms), OUTPUT("blocked_ms", TIME, "blocked (UTC)", "When it was blocked")},
 );
 #undef OWNER
 /* clang-format on */

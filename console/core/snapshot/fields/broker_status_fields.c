@@ -49,7 +49,6 @@ struct field_table broker_status_fields = TABLE(
     {18, AT(remote_storage_failure), FIELD_STRUCT, .of = &failure_fields},
     {19, AT(tiering_skip), FIELD_BOUNDED, .max = TIERING_SKIP_ALWAYS},
     {20, AT(paused_ms), FIELD_BOUNDED, .max = PAUSE_WINDOW_MS},
-    {21, AT(foreign_owner), FIELD_TEXT},
     {0, AT(history_sequence), FIELD_NUMBER},
     {50, AT(loss_count), FIELD_BOUNDED, .max = INT32_MAX},
     {51, AT(loss_ms), FIELD_TIME},
@@ -57,7 +56,6 @@ struct field_table broker_status_fields = TABLE(
     {22, ARRAY(doubted_clocks), FIELD_NUMBER},
     {23, AT(doubted_clock_count), FIELD_BOUNDED, .max = BROKER_MAX_CLOCKS},
     {24, AT(sees_diverged_metadata), FIELD_FLAG},
-    {25, AT(description_error), FIELD_TEXT},
     {40, AT(contact), FIELD_BOUNDED, .max = CONTACT_MISROUTED},
     {41, AT(connect_error), FIELD_TEXT},
     {42, AT(metadata_lag_ms), FIELD_QUANTITY},
@@ -68,6 +66,7 @@ struct field_table broker_status_fields = TABLE(
     {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
     {0, AT(behind_ms), FIELD_TIME},
     {0, AT(counters), FIELD_OPTIONAL, .of = &counter_fields},
+    {0, ARRAY(facts), FIELD_FACTS},
 );
 #undef OWNER
 /* clang-format on */

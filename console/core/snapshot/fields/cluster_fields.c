@@ -241,10 +241,7 @@ struct field_table model_fields = TABLE(
     {17, AT(first_ms), FIELD_TIME},
     {18, AT(healing), FIELD_OPTIONAL, .of = &healing_fields},
     {45, AT(planned_outages), FIELD_OPTIONAL, .of = &planned_outage_list_fields},
-    {19, LIST(restores, restore_count), .of = &restore_fields},
-    {41, AT(mirrors_read_ms), FIELD_TIME},
-    {42, AT(omitted_mirror_count), FIELD_BOUNDED, .max = INT32_MAX},
-    {20, AT(connect), FIELD_OPTIONAL, .of = &connect_fields},
+    {0, AT(awaits_services), FIELD_FLAG},
     {26, LIST(link_reports, link_report_count), .of = &link_report_fields},
     {0, AT(awaits_links), FIELD_FLAG},
     {0, AT(survey_id), FIELD_NUMBER},
@@ -273,6 +270,7 @@ struct field_table model_fields = TABLE(
     {0, AT(arena), FIELD_LOCAL},
     {0, AT(loading), FIELD_LOCAL},
     {0, AT(counted), FIELD_LOCAL},
+    {0, ARRAY(facts), FIELD_FACTS},
 );
 #undef OWNER
 /* clang-format on */

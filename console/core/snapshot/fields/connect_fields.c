@@ -123,4 +123,16 @@ struct field_table connect_fields = TABLE(
     {0, LIST(plugins, plugin_count), .of = &connect_plugin_fields},
 );
 #undef OWNER
+
+#define OWNER struct connect_cluster_facts
+struct field_table connect_cluster_fact_fields = TABLE(
+    {20, AT(polled), FIELD_OPTIONAL, .of = &connect_fields},
+);
+#undef OWNER
+
+#define OWNER struct connect_topic_facts
+struct field_table connect_topic_fact_fields = TABLE(
+    {0, AT(has_connectors), FIELD_FLAG},
+);
+#undef OWNER
 /* clang-format on */

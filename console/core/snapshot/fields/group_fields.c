@@ -482,7 +482,10 @@ struct field_table group_fields = TABLE(
         "The longest recent time between two commits, or `null` if it is not known yet")},
     {0, AT(in_outage), FIELD_FLAG, JSON("blocked_by_outage", FLAG,
         "True if a partition that the members consume or commit to is unavailable")},
-    {28, AT(connector), FIELD_TEXT, HASHED("connector")},
+    /* Earlier releases recorded manager_name with the tag 28. */
+    {0, AT(manager), FIELD_BYTES},
+    {0, AT(manager_name), FIELD_TEXT},
+    {0, ARRAY(facts), FIELD_FACTS},
     {24, AT(muted), FIELD_FLAG,
         JSON("muted", FLAG, "True after `group mute`, which prints `{group, muted}`")},
     {14, LIST(members, member_count), .of = &member_fields, .get = get_members,

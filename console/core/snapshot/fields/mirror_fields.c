@@ -4,7 +4,7 @@
 
 /* clang-format off */
 #define OWNER struct topic_mirror
-struct field_table topic_mirror_fields = TABLE(
+static struct field_table topic_mirror_fields = TABLE(
     {1, AT(source_cluster_id), FIELD_NAME, HASHED("cluster")},
     {2, AT(source_topic_id), FIELD_BYTES},
     {3, AT(status), FIELD_BOUNDED, .max = MIRROR_STATUS_COUNT - 1},
@@ -19,21 +19,34 @@ struct field_table topic_mirror_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct mirror_topic_facts
+struct field_table mirror_topic_fact_fields = TABLE(
+    {16, AT(mirror), FIELD_OPTIONAL, .of = &topic_mirror_fields},
+);
+#undef OWNER
+
+#define OWNER struct mirrors_summary
+struct field_table mirrors_summary_fields = TABLE(
+    {41, AT(read_ms), FIELD_TIME},
+    {42, AT(omitted_count), FIELD_BOUNDED, .max = INT32_MAX},
+);
+#undef OWNER
+
 #define OWNER struct model_topic
-#define OF_MIRROR(member, otherwise) (it->mirror != NULL ? it->mirror->member : (otherwise))
+#define OF_MIRROR(member, otherwise) (mirror_of(it) != NULL ? mirror_of(it)->member : (otherwise))
 GETTER(get_source, OF_MIRROR(source_cluster_id, NULL))
-GETTER(get_source_topic, it->mirror == NULL || uuid_is_zero(&it->mirror->source_topic_id)
-       ? NULL : arena_strdup(at->arena, UUID_TEXT(&it->mirror->source_topic_id)))
-GETTER(get_state, it->mirror != NULL && mirrors_are_current(m)
-       ? mirror_status_name(it->mirror->status) : NULL)
+GETTER(get_source_topic, mirror_of(it) == NULL || uuid_is_zero(&mirror_of(it)->source_topic_id)
+       ? NULL : arena_strdup(at->arena, UUID_TEXT(&mirror_of(it)->source_topic_id)))
+GETTER(get_state, mirror_of(it) != NULL && mirrors_are_current(m)
+       ? mirror_status_name(mirror_of(it)->status) : NULL)
 GETTER(get_state_partitions, OF_MIRROR(status_partitions, MODEL_NONE))
 GETTER(get_lag_records, mirrors_lag_records(m, it))
 GETTER(get_lag_ms, mirrors_lag_ms(m, it))
 GETTER(get_report_age,
-       value_read_at(value_number(OF_MIRROR(report_age_ms, MODEL_NONE)), m, m->mirrors_read_ms))
+       value_read_at(value_number(OF_MIRROR(report_age_ms, MODEL_NONE)), m, mirrors_summary(m)->read_ms))
 GETTER(get_first_copy, mirrors_first_copy_percent(it))
 GETTER(get_text, OF_MIRROR(text, NULL))
-GETTER(get_text_partition, OF_MIRROR(text, NULL) != NULL ? it->mirror->text_partition : MODEL_NONE)
+GETTER(get_text_partition, OF_MIRROR(text, NULL) != NULL ? mirror_of(it)->text_partition : MODEL_NONE)
 struct field_table mirror_fields = TABLE(
     {MEMBER(name), OUTPUT("topic", TEXT, "topic", "The mirror topic")},
     {DERIVED(get_source), OUTPUT("source_cluster_id", TEXT, "source", "The source's cluster id")},

@@ -137,8 +137,6 @@ struct field_table partition_fields = TABLE(
     {13, AT(tiering), FIELD_OPTIONAL, .of = &tiering_fields, .get = get_partition_tiering,
         JSON("tiering", OBJECT,
         "`null` unless the topic is tiered. Apache Kafka reports only the offsets")},
-    {14, AT(backup), FIELD_OPTIONAL, .of = &partition_backup_fields,
-        JSON("backup", OBJECT, "`null` unless the topic is tiered or has a backup target")},
     {12, LIST(replicas, replica_count), .of = &replica_fields,
         JSON("replicas", LIST, "The replicas")},
     {DERIVED(get_partition_state), JSON("state", TEXT,
@@ -154,9 +152,11 @@ struct field_table partition_fields = TABLE(
     {0, AT(bytes_in), FIELD_NUMBER, MODEL_UNKNOWN},
     {0, AT(bytes_out), FIELD_NUMBER, MODEL_UNKNOWN},
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
+    {0, AT(needs_attention), FIELD_FLAG},
     {0, AT(found_for_ms), FIELD_TIME},
     {0, AT(found_offset), FIELD_NUMBER},
     {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
+    {0, ARRAY(facts), FIELD_FACTS},
 );
 
 GETTER(get_reassignment_adding, list_reassigned(at, true))
@@ -267,15 +267,13 @@ struct field_table topic_fields = TABLE(
     {0, AT(advised_replicas), FIELD_NUMBER},
     {0, AT(ignores_adding_replicas), FIELD_FLAG},
     {14, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
-    {15, AT(backup_choice), FIELD_NUMBER},
-    {16, AT(mirror), FIELD_OPTIONAL, .of = &topic_mirror_fields},
-    {0, AT(lacks_backup), FIELD_FLAG},
     {17, AT(responds_early), FIELD_FLAG},
     {18, AT(acks_one_read_ms), FIELD_TIME},
     {0, AT(has_acks_one_at_risk), FIELD_FLAG},
     {0, AT(is_idle), FIELD_FLAG},
     {0, AT(idle_not_preferred), FIELD_NUMBER},
     {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
+    {0, ARRAY(facts), FIELD_FACTS},
 );
 #undef OWNER
 /* clang-format on */

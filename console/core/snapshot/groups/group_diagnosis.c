@@ -693,21 +693,16 @@ const char *group_diagnosis_name(enum group_cause cause)
     return causes[cause].name;
 }
 
-/* The advice for consumers does not apply to tasks, which the workers start and stop. */
-static void name_connector(const struct subject *s, struct group_explanation *out)
+static void name_manager(const struct subject *s, struct group_explanation *out)
 {
     enum group_cause cause = s->diagnosis->cause;
     char *evidence = TEXT_FORMAT("%s", out->evidence);
-    text_format(out->evidence, "connector %s%s%s", s->group->connector,
+    text_format(out->evidence, "%s %s%s%s", s->group->manager->kind, s->group->manager_name,
                 evidence[0] != '\0' ? ", " : "", evidence);
     if (cause != GROUP_CAUSE_UNAVAILABLE && cause != GROUP_CAUSE_OPEN_TRANSACTION &&
         cause != GROUP_CAUSE_WRITE_REFUSED) {
-        text_format(out->remedy, "%s",
-                    s->group->member_count == 0
-                        ? "if its tasks show RUNNING, their worker may be down; "
-                        : "");
-        advice_add(out->remedy, "see: barnabas connector describe %s",
-                   ADVICE_NAME(s->group->connector));
+        out->remedy[0] = '\0';
+        s->group->manager->advise(s->group, out->remedy);
     }
 }
 
@@ -761,8 +756,8 @@ void group_diagnosis_explain(const struct model_group *g, struct group_explanati
                  d->deletion_in_ms == 0 ? "now"
                                         : TEXT_FORMAT("in %s", TEXT_AGE(d->deletion_in_ms)));
     }
-    if (g->connector != NULL) {
-        name_connector(&s, out);
+    if (g->manager != NULL) {
+        name_manager(&s, out);
     }
     group_diagnosis_disable_commands(out->what);
     group_diagnosis_disable_commands(out->evidence);

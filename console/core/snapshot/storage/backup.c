@@ -12,14 +12,17 @@ int backup_compare_restores(const void *left, const void *right)
 const struct model_restore *backup_find_restore(const struct model *m, const char *topic)
 {
     struct model_restore key = {.topic = topic};
-    return ARRAY_SEARCH(&key, m->restores, m->restore_count, backup_compare_restores);
+    return ARRAY_SEARCH(&key, backup_restores(m)->items, backup_restores(m)->count,
+                        backup_compare_restores);
 }
 
 const char *backup_foreign_owner(const struct model *m)
 {
     const char *owner = NULL;
     FOR_EACH(b, m->brokers, m->broker_count) {
-        owner = owner == NULL && b->alive ? broker_status_of(b)->foreign_owner : owner;
+        owner = owner == NULL && b->alive
+                    ? backup_facts_of_broker(broker_status_of(b))->foreign_owner
+                    : owner;
     }
     return owner;
 }
@@ -28,7 +31,7 @@ struct backup_totals backup_totals_of(const struct model_topic *t)
 {
     struct backup_totals sum = {value_number(MODEL_NONE), MODEL_NONE, NULL};
     FOR_EACH(p, t->partitions, t->partition_count) {
-        const struct partition_backup *b = p->backup;
+        const struct partition_backup *b = backup_of(p);
         if (p->leader == MODEL_NO_BROKER || (b == NULL && !model_partition_is_reported(p))) {
             value_raise(&sum.exposure_ms, value_number(MODEL_UNKNOWN));
         } else if (b != NULL) {
@@ -57,8 +60,8 @@ static const char *find_description_error(const struct model *m)
                "-0 has no leader";
     }
     FOR_EACH(b, m->brokers, m->broker_count) {
-        if (b->alive && broker_status_of(b)->description_error != NULL) {
-            return broker_status_of(b)->description_error;
+        if (b->alive && backup_facts_of_broker(broker_status_of(b))->description_error != NULL) {
+            return backup_facts_of_broker(broker_status_of(b))->description_error;
         }
     }
     return NULL;
@@ -96,3 +99,33 @@ const char *backup_state_of(const struct model *m, const struct model_topic *t)
     }
     return health.state == BACKUP_STATE_PASSED ? "ok" : "unchecked";
 }
+
+static void sort_restores(struct model *draft)
+{
+    ARRAY_SORT(backup_restores(draft)->items, backup_restores(draft)->count,
+               backup_compare_restores);
+}
+
+/* A tiered topic is backed up to its last uploaded segment even without a target. */
+static void flag_missing_backups(struct model *m)
+{
+    bool has_backups = ARRAY_ANY(t, m->topics, m->topic_count,
+                                 backup_facts_of_topic(t)->choice == BACKUP_CHOICE_ON);
+    FOR_EACH_MUTABLE(t, m->topics, m->topic_count) {
+        struct backup_topic_facts *facts = backup_facts_of_topic(t);
+        facts->lacks_backup =
+            has_backups && facts->choice == BACKUP_CHOICE_UNSET && !t->internal && !t->is_tiered;
+    }
+}
+
+const struct feature_facts backup_facts = {
+    .cluster = &backup_restore_list_fields,
+    .broker = &backup_broker_fact_fields,
+    .topic = &backup_topic_fact_fields,
+    .partition = &backup_partition_fact_fields,
+    .parts =
+        (const struct part_info[]){
+            {MODEL_RESTORES, "DescribeRestores (DESCRIBE on the cluster)", .name = "restores"}, {}},
+    .sort = sort_restores,
+    .derive = flag_missing_backups,
+};

@@ -2,10 +2,13 @@
  * restore would lack. Texts come from the cluster, and must be sanitized for display. */
 #pragma once
 
+#include "console/core/health/health_conditions.h"
+#include "console/core/poller/responses/polling.h"
+#include "console/core/snapshot/facts.h"
 #include "console/core/snapshot/field_value.h"
 #include "console/core/snapshot/storage/backup_health.h"
 
-#define BACKUP_UNSUPPORTED_TEXT "Apache Kafka cannot restore or undelete topics"
+#define MODEL_RESTORES ((enum model_part_id)15)
 
 /* The leader's view of a partition that is tiered or has remote.backup.target.ms. */
 struct partition_backup {
@@ -26,8 +29,7 @@ struct restore_note {
     const char *text;
 };
 
-/* One topic of DescribeRestores, summed over its partitions. backup_fields.c describes the members.
- */
+/* One topic of DescribeRestores, summed over its partitions. fields.c describes the members. */
 struct model_restore {
     const char *topic;
     const char *key_prefix;
@@ -47,9 +49,70 @@ struct model_restore {
     int note_count;
 };
 
+/* What a topic's settings, including inherited ones, say about its backup. Recordings store it. */
+enum backup_choice {
+    BACKUP_CHOICE_UNREAD,
+    BACKUP_CHOICE_UNSET,
+    BACKUP_CHOICE_OFF,
+    BACKUP_CHOICE_ON
+};
+
+struct backup_restores {
+    struct model_restore *items; /* Sorted by topic. */
+    int count;
+};
+
+struct backup_broker_facts {
+    const char *foreign_owner;     /* The other cluster that owns the key prefix, or NULL. */
+    const char *description_error; /* Why it cannot write the cluster's description, or NULL. */
+};
+
+struct backup_topic_facts {
+    int choice;        /* enum backup_choice */
+    bool lacks_backup; /* Derived: other topics have a backup, and this one was not left out. */
+};
+
+struct backup_partition_facts {
+    struct partition_backup *backup; /* May be NULL. */
+};
+
+extern const struct feature_facts backup_facts;
+extern const struct feature_polling backup_polling;
+extern const struct health_condition backup_conditions[];
+extern struct field_table backup_restore_list_fields, backup_broker_fact_fields,
+    backup_topic_fact_fields, backup_partition_fact_fields, restore_fields,
+    catalog_partition_fields, catalog_point_fields, catalog_topic_fields;
+extern struct field_table backup_fields; /* Of a struct model_topic. */
+
+static inline struct backup_restores *backup_restores(const struct model *m)
+{
+    return facts_of(&backup_restore_list_fields, m);
+}
+
+static inline struct backup_broker_facts *backup_facts_of_broker(const struct broker_status *s)
+{
+    return facts_of(&backup_broker_fact_fields, s);
+}
+
+static inline struct backup_topic_facts *backup_facts_of_topic(const struct model_topic *t)
+{
+    return facts_of(&backup_topic_fact_fields, t);
+}
+
+static inline struct backup_partition_facts *
+backup_facts_of_partition(const struct model_partition *p)
+{
+    return facts_of(&backup_partition_fact_fields, p);
+}
+
+static inline const struct partition_backup *backup_of(const struct model_partition *p)
+{
+    return backup_facts_of_partition(p)->backup;
+}
+
 /* Returns NULL unless the topic was restored or is being restored. */
 const struct model_restore *backup_find_restore(const struct model *m, const char *topic);
-int backup_compare_restores(const void *left, const void *right); /* The order of m->restores. */
+int backup_compare_restores(const void *left, const void *right); /* By topic. */
 /* Returns the cluster whose marker stops a broker from writing to the store, or NULL. */
 const char *backup_foreign_owner(const struct model *m);
 
@@ -64,3 +127,11 @@ bool backup_misses_target(struct backup_totals sum);
 const char *backup_error_of(const struct model *m, const struct model_topic *t);
 /* Returns a state such as "ok" or "restoring", or NULL if it is unknown. */
 const char *backup_state_of(const struct model *m, const struct model_topic *t);
+
+enum { BACKUP_MAX_CAUSES = 4, BACKUP_MAX_FINDINGS = 4 };
+/* Describes the cluster's problems with backups and restores, and returns their number. */
+int backup_describe_problems(const struct model *m, const struct model_reason *r,
+                             struct model_cause *out);
+/* Describes the topic's findings, and returns their number. Warnings precede notices. */
+int backup_health_describe(const struct model_topic *t,
+                           struct model_cause out[BACKUP_MAX_FINDINGS]);

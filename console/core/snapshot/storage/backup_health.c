@@ -6,8 +6,8 @@
 const struct partition_backup_health *backup_health_at(const struct model_partition *p)
 {
     static const struct partition_backup_health PENDING = {.state = BACKUP_STATE_PENDING};
-    return p != NULL && p->backup != NULL && p->backup->health != NULL ? p->backup->health
-                                                                       : &PENDING;
+    return p != NULL && backup_of(p) != NULL && backup_of(p)->health != NULL ? backup_of(p)->health
+                                                                             : &PENDING;
 }
 
 struct topic_backup_health backup_health_of(const struct model_topic *t)
@@ -16,7 +16,7 @@ struct topic_backup_health backup_health_of(const struct model_topic *t)
     FOR_EACH(p, t->partitions, t->partition_count) {
         const struct partition_backup_health *h = backup_health_at(p);
         const struct partition_backup_health *worst = backup_health_at(sum.worst);
-        if (p->backup == NULL) {
+        if (backup_of(p) == NULL) {
             continue;
         }
         sum.state = MAX(sum.state, h->state);
@@ -37,7 +37,7 @@ int64_t backup_health_check_age_ms(const struct model *m, const struct model_top
 {
     int64_t age_ms = MODEL_NONE;
     FOR_EACH(p, t->partitions, t->partition_count) {
-        if (p->backup == NULL) {
+        if (backup_of(p) == NULL) {
             continue;
         }
         int64_t checked_ms = backup_health_at(p)->checked_ms;
