@@ -1,11 +1,11 @@
 /* Fuzzes the parsers of Kafka Connect's responses. The input is a JSON array of a listing, a
  * plug-in's settings, topics, offsets and plug-ins. The result must survive a recording. */
 #include "console/core/model/derive.h"
-#include "console/core/poller/responses/connect.h"
 #include "console/core/recording/codec.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/text/causes.h"
+#include "console/features/connect/responses.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

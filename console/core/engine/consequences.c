@@ -7,10 +7,10 @@
 #include "console/core/engine/marked.h"
 #include "console/core/engine/record_loss.h"
 #include "console/core/snapshot/clients.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/snapshot/totals.h"
+#include "console/features/connect/facts.h"
 
 enum { MAX_NAMED = 3, MAX_NAME_CELLS = 40 };
 

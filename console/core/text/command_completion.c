@@ -1,12 +1,12 @@
 #include "console/core/text/command_completion.h"
 
 #include "console/core/snapshot/clients.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/security_syntax.h"
+#include "console/features/connect/facts.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {

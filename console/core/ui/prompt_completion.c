@@ -3,11 +3,11 @@
  *
  * A key press reads each name once, and copies only those that enter the list. */
 
-#include "console/core/snapshot/connect.h"
 #include "console/core/text/command_completion.h"
 #include "console/core/text/name_match.h"
 #include "console/core/ui/ui_internal.h"
 #include "console/core/views/command_target.h"
+#include "console/features/connect/facts.h"
 
 /* Equally good matches are listed in this order. */
 enum kind {

@@ -1,9 +1,9 @@
 /* Draws the prompt, and above it the search results, or the command's usage and arguments. */
 
-#include "console/core/snapshot/connect.h"
 #include "console/core/term/panel.h"
 #include "console/core/text/connector_secrets.h"
 #include "console/core/ui/ui_internal.h"
+#include "console/features/connect/facts.h"
 
 enum { MAX_HELP_ROWS = 3, MAX_ARGUMENT_ROWS = 4, KIND_CELLS = 10, MIN_NAME_CELLS = 20 };
 

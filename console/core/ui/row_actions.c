@@ -2,7 +2,6 @@
 
 #include "console/base/config_value.h"
 #include "console/core/snapshot/groups/group_type.h"
-#include "console/core/snapshot/mirrors.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
@@ -12,6 +11,7 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/ui_internal.h"
 #include "console/features/groups/group_detail.h"
+#include "console/features/mirror/facts.h"
 #include "console/features/overview/overview.h"
 #include "console/features/records/screens/messages.h"
 

@@ -1,9 +1,9 @@
 /* The tab bar, which names the top-level screens and their keys. A tab has the same name at every
  * size: in a narrow window, the bar takes two rows. */
 
-#include "console/core/snapshot/connect.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/ui_internal.h"
+#include "console/features/connect/facts.h"
 
 enum { TABS_PER_ROW = 5, GAP_CELLS = 2, MIN_WINDOW_ROWS = 20, MIN_FREE_ROWS = 10 };
 

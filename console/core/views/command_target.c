@@ -1,10 +1,10 @@
 #include "console/core/views/command_target.h"
 
 #include "console/core/poller/registry_api.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/command.h"
 #include "console/core/text/name_match.h"
+#include "console/features/connect/facts.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {

@@ -4,8 +4,8 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/poller/session.h"
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/term/column.h"
+#include "console/features/backups/facts.h"
 
 struct backup_listing {
     struct arena arena;

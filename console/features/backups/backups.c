@@ -1,9 +1,9 @@
 /* The backups view: each topic's exposure, and the progress and result of its restore. */
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/term/column.h"
 #include "console/core/text/causes.h"
 #include "console/core/text/summary_fields.h"
 #include "console/core/views/view.h"
+#include "console/features/backups/facts.h"
 
 /* For a topic without a backup, "none" would say that no record is at risk. */
 static void hide_none(UNUSED const struct row *row, struct cell *c)

@@ -1,8 +1,8 @@
 #include "console/core/feature.h"
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/backup_list.h"
+#include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
 
 static const struct command_noun nouns[] = {

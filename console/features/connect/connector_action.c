@@ -16,8 +16,8 @@
 #include "console/core/engine/action_rest.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
-#include "console/core/poller/connect_poller.h"
-#include "console/core/poller/responses/connect.h"
+#include "console/features/connect/connect_poller.h"
+#include "console/features/connect/responses.h"
 
 enum {
     SETTLE_MS = 3000,

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "console/core/engine/action_ops.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/text/connector_secrets.h"
+#include "console/features/connect/facts.h"
 
 struct rest_response;
 

@@ -7,11 +7,11 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/undo.h"
-#include "console/core/poller/connect_poller.h"
-#include "console/core/poller/responses/connect.h"
 #include "console/core/text/command.h"
+#include "console/features/connect/connect_poller.h"
 #include "console/features/connect/connector_action.h"
 #include "console/features/connect/kinds.h"
+#include "console/features/connect/responses.h"
 
 /* Errors give an argument's position, because its text may be a misplaced password. */
 static enum err parse_settings(struct action_spec *spec, int first, json_t *config,

@@ -9,7 +9,7 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/undo.h"
-#include "console/core/poller/connect_poller.h"
+#include "console/features/connect/connect_poller.h"
 #include "console/features/connect/connector_action.h"
 #include "console/features/connect/kinds.h"
 

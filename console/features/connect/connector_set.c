@@ -17,10 +17,10 @@
 #include "console/core/engine/action_rest.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
-#include "console/core/poller/connect_poller.h"
-#include "console/core/poller/responses/connect.h"
+#include "console/features/connect/connect_poller.h"
 #include "console/features/connect/connector_action.h"
 #include "console/features/connect/kinds.h"
+#include "console/features/connect/responses.h"
 
 #define RESTART "restart" /* The to_text of a row that sets no state. */
 

@@ -1,8 +1,8 @@
 /* The views of Kafka Connect: the connectors, one connector, its offsets, and the plug-ins. */
 #include "common/base/utf8.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
+#include "console/features/connect/facts.h"
 
 enum { SINK_LAG_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
 #define CONNECT_VIEW(other) .parts = 1u << MODEL_CONNECT | (other), .rows_from = MODEL_CONNECT

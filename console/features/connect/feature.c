@@ -1,7 +1,7 @@
 #include "console/core/feature.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
+#include "console/features/connect/facts.h"
 #include "console/features/connect/kinds.h"
 
 static const struct command_noun nouns[] = {

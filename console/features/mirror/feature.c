@@ -1,8 +1,8 @@
 #include "console/core/feature.h"
-#include "console/core/snapshot/mirrors.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/mirror/commands.h"
+#include "console/features/mirror/facts.h"
 #include "console/features/mirror/kinds.h"
 
 static const struct command_noun nouns[] = {

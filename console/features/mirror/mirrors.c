@@ -2,7 +2,7 @@
 
 #include "common/wire/mirror.h"
 #include "console/core/snapshot/broker_status.h"
-#include "console/core/snapshot/mirrors.h"
+#include "console/features/mirror/facts.h"
 
 static void state_value(const struct row *row, struct cell *c)
 {

@@ -1,10 +1,10 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/health/group_causes.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/tiering.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
+#include "console/features/connect/facts.h"
 #include "console/features/mirror/mirrors.h"
 #include "console/features/partitions/replicas.h"
 

@@ -1,16 +1,16 @@
 #include <fnmatch.h>
 
 #include "console/core/health/health.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/freshness.h"
-#include "console/core/snapshot/mirrors.h"
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/snapshot/storage/tiering.h"
 #include "console/core/snapshot/throughput.h"
 #include "console/core/snapshot/topic_usage.h"
 #include "console/core/term/column.h"
 #include "console/core/text/summary_fields.h"
 #include "console/core/views/view.h"
+#include "console/features/backups/facts.h"
+#include "console/features/connect/facts.h"
+#include "console/features/mirror/facts.h"
 #include "console/features/mirror/mirrors.h"
 
 DEFINE_STYLE(style_topic, struct model_topic, it->internal ? STYLE_DIM : STYLE_NORMAL)

@@ -10,9 +10,9 @@
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
 #include "console/core/snapshot/registry.h"
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/text/summary_fields.h"
 #include "console/core/views/view.h"
+#include "console/features/backups/facts.h"
 #include "tests/support/test_main.h"
 
 static const char *const unit_names[UNIT_SECTION + 1] = {

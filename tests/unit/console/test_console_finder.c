@@ -7,11 +7,11 @@
 
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/model/derive.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/timeline.h"
 #include "console/core/term/screen.h"
 #include "console/core/text/name_match.h"
+#include "console/features/connect/facts.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 

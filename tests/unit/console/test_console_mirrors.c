@@ -8,10 +8,10 @@
 #include "console/core/health/health_conditions.h"
 #include "console/core/model/derive.h"
 #include "console/core/model/rate_and_lag_trends.h"
-#include "console/core/poller/responses/mirrors.h"
 #include "console/core/snapshot/draft.h"
-#include "console/core/snapshot/mirrors.h"
 #include "console/core/text/causes.h"
+#include "console/features/mirror/facts.h"
+#include "console/features/mirror/polling.h"
 #include "tests/support/test_main.h"
 
 enum { TOPICS = 300, NOW_MS = 1000000000 };

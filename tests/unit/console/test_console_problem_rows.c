@@ -17,14 +17,14 @@
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/links.h"
-#include "console/core/snapshot/mirrors.h"
 #include "console/core/snapshot/planned_outages.h"
-#include "console/core/snapshot/storage/backup.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/causes.h"
 #include "console/core/views/view.h"
+#include "console/features/backups/facts.h"
+#include "console/features/mirror/facts.h"
 #include "tests/support/test_main.h"
 
 enum { NOW_MS = 100000000, BROKERS = 3 };

@@ -5,9 +5,9 @@
 #include "console/base/json_strings.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/change_journal/change_list.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/term/column.h"
 #include "console/core/text/summary_fields.h"
+#include "console/features/connect/facts.h"
 
 /* Where the JSON of a view that has no `fields` keeps the rows. */
 static const struct source {

@@ -9,12 +9,12 @@
 #include "console/core/engine/copy_progress.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/undo.h"
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/term/filter.h"
 #include "console/core/text/summary_fields.h"
+#include "console/features/connect/facts.h"
 #include "console/features/security/security.h"
 #include "console/features/what_if/commands.h"
 

@@ -1,7 +1,7 @@
 #include "console/core/app/output/listing_gaps.h"
 
-#include "console/core/snapshot/connect.h"
-#include "console/core/snapshot/storage/backup.h"
+#include "console/features/backups/facts.h"
+#include "console/features/connect/facts.h"
 
 static const struct listing listings[VIEW_COUNT] = {
     [VIEW_OVERVIEW] = {.needs = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS | NEEDS_GROUPS,

@@ -1,4 +1,4 @@
-#include "console/core/snapshot/storage/backup.h"
+#include "console/features/backups/facts.h"
 
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/storage/tiering.h"

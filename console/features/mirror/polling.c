@@ -1,8 +1,8 @@
-#include "console/core/poller/responses/mirrors.h"
+#include "console/features/mirror/polling.h"
 
 #include "common/wire/mirror.h"
 #include "common/wire/statistics.h"
-#include "console/core/snapshot/mirrors.h"
+#include "console/features/mirror/facts.h"
 
 static int64_t quantity_of(int64_t number)
 {

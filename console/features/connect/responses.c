@@ -1,4 +1,4 @@
-#include "console/core/poller/responses/connect.h"
+#include "console/features/connect/responses.h"
 
 #include "common/base/utf8.h"
 #include "console/base/json_strings.h"

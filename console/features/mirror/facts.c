@@ -1,4 +1,4 @@
-#include "console/core/snapshot/mirrors.h"
+#include "console/features/mirror/facts.h"
 
 #include "console/core/snapshot/topic_usage.h"
 

@@ -1,7 +1,7 @@
-#include "console/core/snapshot/storage/backup_health.h"
+#include "console/features/backups/backup_health.h"
 
 #include "console/core/snapshot/shared_topics.h"
-#include "console/core/snapshot/storage/backup.h"
+#include "console/features/backups/facts.h"
 
 const struct partition_backup_health *backup_health_at(const struct model_partition *p)
 {

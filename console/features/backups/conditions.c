@@ -1,6 +1,6 @@
 /* Describes missed backup targets, the findings of the checks, and failing restores. */
 #include "console/base/time_format.h"
-#include "console/core/snapshot/storage/backup.h"
+#include "console/features/backups/facts.h"
 
 static void describe_check(const char *topic, const struct model_partition *p,
                            struct model_cause *c)

@@ -1,4 +1,4 @@
-#include "console/core/snapshot/connect.h"
+#include "console/features/connect/facts.h"
 
 #include "console/base/advice.h"
 #include "console/core/model/change_events.h"

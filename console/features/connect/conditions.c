@@ -1,6 +1,6 @@
 /* Describes unavailable Connect clusters and failed connectors. */
 #include "console/base/advice.h"
-#include "console/core/snapshot/connect.h"
+#include "console/features/connect/facts.h"
 
 static int64_t connect_count_unavailable(const struct model *m)
 {

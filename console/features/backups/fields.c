@@ -2,7 +2,7 @@
 #include "common/wire/messages/describe_backup.h"
 #include "console/base/time_format.h"
 #include "console/core/snapshot/fields/rows.h"
-#include "console/core/snapshot/storage/backup.h"
+#include "console/features/backups/facts.h"
 
 static struct field_value list_findings(const struct model_topic *t, struct arena *arena)
 {

@@ -9,7 +9,7 @@
 #include "console/base/clock.h"
 #include "console/core/poller/extension.h"
 #include "console/core/snapshot/broker_status.h"
-#include "console/core/snapshot/storage/backup.h"
+#include "console/features/backups/facts.h"
 
 enum { SOURCE_DEFAULT = 5 }; /* Kafka's ConfigSource.DEFAULT_CONFIG. */
 

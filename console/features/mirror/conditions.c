@@ -3,7 +3,7 @@
 #include "common/wire/mirror.h"
 #include "console/base/time_format.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
-#include "console/core/snapshot/mirrors.h"
+#include "console/features/mirror/facts.h"
 
 struct affected_topics {
     const struct model_topic *worst; /* The one with the most lag, of those with a text if any. */

@@ -2,8 +2,8 @@
  * allocated in `arena`, and have their secrets masked. Source: KIP-465, 558, 769 and 875. */
 #pragma once
 
-#include "console/core/snapshot/connect.h"
 #include "console/core/text/connector_secrets.h"
+#include "console/features/connect/facts.h"
 
 enum {
     CONNECT_MAX_CONNECTORS = 5000, /* Of one cluster, like the next two. */

@@ -6,7 +6,7 @@
 #include "console/core/poller/responses/polling.h"
 #include "console/core/snapshot/facts.h"
 #include "console/core/snapshot/field_value.h"
-#include "console/core/snapshot/storage/backup_health.h"
+#include "console/features/backups/backup_health.h"
 
 #define MODEL_RESTORES ((enum model_part_id)15)
 

@@ -1,7 +1,7 @@
 /* The fields of Kafka Connect. See rows.h for the notation. */
-#include "console/core/snapshot/connect.h"
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/totals.h"
+#include "console/features/connect/facts.h"
 
 static struct field_value list_connector_topics(const struct field_source *at)
 {

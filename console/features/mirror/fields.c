@@ -1,6 +1,6 @@
 /* The fields of mirror topics. See rows.h for the notation. */
 #include "console/core/snapshot/fields/rows.h"
-#include "console/core/snapshot/mirrors.h"
+#include "console/features/mirror/facts.h"
 
 /* clang-format off */
 #define OWNER struct topic_mirror

@@ -1,11 +1,11 @@
-#include "console/core/poller/connect_poller.h"
+#include "console/features/connect/connect_poller.h"
 
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 #include "console/client/config/connect_config.h"
 #include "console/core/poller/poller.h"
-#include "console/core/poller/responses/connect.h"
 #include "console/core/snapshot/fields.h"
+#include "console/features/connect/responses.h"
 
 #define CONNECT_LISTING_PATH "/connectors?expand=status&expand=info"
 
