@@ -5,42 +5,51 @@
 
 static const struct part_info core_parts[] = {
     {MODEL_CLUSTER,
-     "Metadata (DESCRIBE on topics; unauthorized topics are omitted), DescribeCluster",
+     .required_acls =
+         "Metadata (DESCRIBE on topics; unauthorized topics are omitted), DescribeCluster",
      .is_checked = true, .unread_text = "waiting for metadata", .changes_layout = true},
-    {MODEL_CONFIGS, "DescribeConfigs (DESCRIBE_CONFIGS on topics)", .name = "min ISR",
-     .is_checked = true, .unread_text = "waiting for configs", .changes_layout = true},
-    {MODEL_SETTINGS, "DescribeConfigs (DESCRIBE_CONFIGS on topics or the cluster)",
+    {MODEL_CONFIGS, .required_acls = "DescribeConfigs (DESCRIBE_CONFIGS on topics)",
+     .name = "min ISR", .is_checked = true, .unread_text = "waiting for configs",
+     .changes_layout = true},
+    {MODEL_SETTINGS, .required_acls = "DescribeConfigs (DESCRIBE_CONFIGS on topics or the cluster)",
      .name = "configs", .is_checked = true, .changes_layout = true},
-    {MODEL_OFFSETS, "ListOffsets (DESCRIBE on topics)", .name = "offsets", .is_checked = true},
-    {MODEL_GROUPS, "ListGroups (DESCRIBE on groups or the cluster)", .is_checked = true},
+    {MODEL_OFFSETS, .required_acls = "ListOffsets (DESCRIBE on topics)", .name = "offsets",
+     .is_checked = true},
+    {MODEL_GROUPS, .required_acls = "ListGroups (DESCRIBE on groups or the cluster)",
+     .is_checked = true},
     {MODEL_MEMBERS,
-     "DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, StreamsGroupDescribe, "
-     "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
-     "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
-     "ListTransactions, DescribeTransactions (DESCRIBE on transactional ids)",
+     .required_acls =
+         "DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, StreamsGroupDescribe, "
+         "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
+         "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
+         "ListTransactions, DescribeTransactions (DESCRIBE on transactional ids)",
      .name = "members", .is_checked = true},
-    {MODEL_LOG_DIRS, "DescribeLogDirs (DESCRIBE on the cluster)", .name = "disk use",
-     .is_checked = true, .changes_layout = true},
-    {MODEL_QUORUM, "DescribeQuorum (DESCRIBE on the cluster)", .name = "quorum", .is_checked = true,
-     .unread_text = "no quorum status yet"},
-    {MODEL_REASSIGNMENTS, "ListPartitionReassignments (DESCRIBE on the cluster)",
+    {MODEL_LOG_DIRS, .required_acls = "DescribeLogDirs (DESCRIBE on the cluster)",
+     .name = "disk use", .is_checked = true, .changes_layout = true},
+    {MODEL_QUORUM, .required_acls = "DescribeQuorum (DESCRIBE on the cluster)", .name = "quorum",
+     .is_checked = true, .unread_text = "no quorum status yet"},
+    {MODEL_REASSIGNMENTS, .required_acls = "ListPartitionReassignments (DESCRIBE on the cluster)",
      .name = "reassignments", .is_checked = true, .changes_layout = true},
-    {MODEL_USERS, "DescribeUserScramCredentials (DESCRIBE on the cluster)",
+    {MODEL_USERS, .required_acls = "DescribeUserScramCredentials (DESCRIBE on the cluster)",
      .name = "SCRAM credentials"},
-    {MODEL_ACLS, "DescribeAcls (DESCRIBE on the cluster)", .name = "ACLs"},
-    {MODEL_QUOTAS, "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)", .name = "quotas"},
+    {MODEL_ACLS, .required_acls = "DescribeAcls (DESCRIBE on the cluster)", .name = "ACLs"},
+    {MODEL_QUOTAS, .required_acls = "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)",
+     .name = "quotas"},
     {MODEL_TRANSACTIONS,
-     "ListTransactions, DescribeTransactions (DESCRIBE on transactional "
-     "ids); to find hanging ones, DescribeProducers (READ on topics), "
-     "DescribeAcls (DESCRIBE on the cluster)",
+     .required_acls = "ListTransactions, DescribeTransactions (DESCRIBE on transactional "
+                      "ids); to find hanging ones, DescribeProducers (READ on topics), "
+                      "DescribeAcls (DESCRIBE on the cluster)",
      .is_checked = true},
-    {MODEL_TOKENS, "DescribeDelegationToken (for the tokens of others, DESCRIBE on them or "
-                   "DESCRIBE_TOKENS on their owners)"},
-    {MODEL_HEALING, "DescribeSelfHealing (DESCRIBE on the cluster)", .name = "self-healing"},
-    {MODEL_POLICIES, "DescribePolicies (DESCRIBE_CONFIGS on the cluster)", .name = "policies"},
-    {MODEL_SET_ASIDE, "DescribeSetAside (DESCRIBE on the cluster and on topics)",
+    {MODEL_TOKENS, .required_acls =
+                       "DescribeDelegationToken (for the tokens of others, DESCRIBE on them or "
+                       "DESCRIBE_TOKENS on their owners)"},
+    {MODEL_HEALING, .required_acls = "DescribeSelfHealing (DESCRIBE on the cluster)",
+     .name = "self-healing"},
+    {MODEL_POLICIES, .required_acls = "DescribePolicies (DESCRIBE_CONFIGS on the cluster)",
+     .name = "policies"},
+    {MODEL_SET_ASIDE, .required_acls = "DescribeSetAside (DESCRIBE on the cluster and on topics)",
      .is_checked = true},
-    {MODEL_LINKS, "DescribeLinks (DESCRIBE on the cluster)", .is_checked = true},
+    {MODEL_LINKS, .required_acls = "DescribeLinks (DESCRIBE on the cluster)", .is_checked = true},
     {},
 };
 

@@ -124,8 +124,10 @@ const struct feature_facts backup_facts = {
     .topic = &backup_topic_fact_fields,
     .partition = &backup_partition_fact_fields,
     .parts =
-        (const struct part_info[]){
-            {MODEL_RESTORES, "DescribeRestores (DESCRIBE on the cluster)", .name = "restores"}, {}},
+        (const struct part_info[]){{MODEL_RESTORES,
+                                    .required_acls = "DescribeRestores (DESCRIBE on the cluster)",
+                                    .name = "restores"},
+                                   {}},
     .sort = sort_restores,
     .derive = flag_missing_backups,
 };

@@ -182,8 +182,8 @@ const struct feature_facts connect_facts = {
     .cluster = &connect_cluster_fact_fields,
     .topic = &connect_topic_fact_fields,
     .parts =
-        (const struct part_info[]){{MODEL_CONNECT, "GET requests to the REST API of Kafka Connect"},
-                                   {}},
+        (const struct part_info[]){
+            {MODEL_CONNECT, .required_acls = "GET requests to the REST API of Kafka Connect"}, {}},
     .sort = sort_connectors,
     .derive = connect_derive,
     .compare = compare_connect,
