@@ -11,20 +11,19 @@
  * Requests are never retried. If a request may or may not have been applied, the outcome is
  * reported as unknown.
  *
- * Large plans run in batches, with health checks in between; see run_plan_in_batches.c. */
+ * action.c has these steps in order. Large plans run in batches, with health checks in between; see
+ * run_plan_in_batches.c. */
 #pragma once
 
 #include "common/wire/self_healing.h"
 #include "console/base/text_format.h"
+#include "console/core/engine/action_plan.h"
 #include "console/core/poller/restore_api.h"
 #include "console/core/snapshot/model.h"
 
 enum {
     ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */
     ACTION_GROUP_BYTES = 512,
-    ACTION_MAX_DETAILS = 16,
-    ACTION_MAX_CONSEQUENCES = 12,
-    ACTION_MAX_FIGURES = 24,
     ACTION_MAX_REPLICAS = 32,
     ACTION_MAX_PARTITIONS = 1000000,
     /* The default number of partitions to change at a time. Cluster health is checked in
@@ -50,13 +49,8 @@ enum {
     ACTION_ENTRY_ID_BYTES = 32
 };
 
-/* The detail that every plan starts with. It has the cluster's id, so that a plan differs if the
- * address leads to another cluster by the time of the confirmation. Only JSON shows it. */
-#define ACTION_CLUSTER_LABEL "cluster"
-
 struct action_ops;
 struct action_query;
-struct broker_load;
 struct change_journal;
 struct poll_scope;
 struct rest_options;
@@ -145,207 +139,6 @@ enum action_state {
     ACTION_VERIFYING,
     ACTION_OUTCOME
 };
-
-/* One "label: value" line in the preview of an admin action. JSON output uses the label as the
- * key. */
-struct action_detail {
-    const char *label;
-    char text[TEXT_MAX];
-};
-
-/* A number in the preview's consequences. */
-struct action_figure {
-    const char *name;
-    int64_t value; /* May be MODEL_UNKNOWN. */
-};
-
-/* The types of admin request that an action can send, in the order in which they are sent. For
- * example, a reassignment precedes the leader election that depends on it. */
-enum action_phase {
-    ACTION_PHASE_DIRS,     /* Sends AlterReplicaLogDirs; see replica_dirs.h. */
-    ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
-    ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
-    ACTION_PHASE_ORDER,    /* Sends AlterPartitionReassignments again; see action_row.interim. */
-    ACTION_PHASE_RECORDS,  /* Sends Produce, with copies of records that an offset passes over. */
-    ACTION_PHASE_OFFSETS,  /* Sends a request such as OffsetCommit or OffsetDelete. */
-    /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
-    ACTION_PHASE_RESOURCE,
-    ACTION_PHASE_HEALING, /* Has no rows, and precedes the first batch; see intent.h. */
-    ACTION_PHASE_COUNT
-};
-
-enum action_row_state { ACTION_ROW_PENDING, ACTION_ROW_DONE, ACTION_ROW_FAILED };
-
-struct action_brokers {
-    /* The memory is owned by the action's plan, or outlives it. */
-    const int32_t *ids;
-    int count;
-};
-
-/* The log directory of one replica before and after a reassignment. */
-struct action_dir_move {
-    int32_t broker;
-    const char *from; /* NULL for a new replica. */
-    const char *to;   /* NULL for a replica that is removed. */
-};
-
-/* One planned change of a partition or, if `partition` is -1, of the object that `topic` names.
- * Pointers refer to the plan's arena, or to memory that outlives it. */
-struct action_row {
-    /* These fields are recorded, and compared when the plan is checked again. */
-    const char *topic;
-    int32_t partition;
-    struct uuid topic_id;
-    int64_t before; /* The old number, such as an offset; the leader in the partition phases. */
-    int64_t after;
-    const char *from_text; /* The old value of an object; NULL if it has none. */
-    const char *to_text;
-    struct action_brokers replicas;    /* The partition's current replica assignment. */
-    struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
-    const char *detail;      /* Anything else that the kind compares or needs for undo, or NULL. */
-    const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
-    const char *group; /* The group of an offset, in a plan for several groups; otherwise NULL. */
-    const struct action_dir_move *dirs;
-    int dir_count;
-
-    const void *data;        /* The kind's own values; neither recorded nor compared. */
-    const char *consequence; /* Its own part of the consequences, fit to show, or NULL. */
-    /* Kafka elects only the first replica. To elect another, the partition gets this assignment
-     * for the election, and to_replicas afterwards. Otherwise it is empty. */
-    struct action_brokers interim;
-    bool cancel_first;     /* An ongoing reassignment must be cancelled first. */
-    bool joins_previous;   /* It must be in the same batch as the row before it. */
-    bool sets_dirs;        /* One of `dirs` has a destination. */
-    bool is_reverted;      /* The move was given up, so the two assignments have been swapped. */
-    bool rewrites;         /* `after` is sent even if it equals `before`. */
-    bool copies_to_dir;    /* The replica is copied from log directory from_text to to_text. */
-    int64_t rate_milli;    /* For the preview, the partition's produce rate; 0 if it is unknown. */
-    int64_t size_bytes;    /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
-    int64_t skipped_bytes; /* The part of that size which new replicas leave in remote storage. */
-    int64_t copied_bytes;  /* The bytes that its new replicas have copied so far. */
-    enum action_row_state state;
-};
-
-/* An object that an action should change, but cannot; see undo.h. */
-struct action_omission {
-    const char *name;
-    int32_t partition; /* -1 unless `name` is a topic. */
-    const char *reason;
-};
-
-/* One AlterSelfHealing request. */
-struct action_healing {
-    enum healing_operation operation;
-    enum healing_trigger trigger;
-    int32_t broker; /* May be MODEL_NO_BROKER. */
-    int64_t rate;   /* In bytes per second and broker; 0 selects the cluster's default. */
-    struct action_healing *next;
-};
-
-/* The list of changes that an action will make, which the operator previews and confirms. Before
- * anything is sent, the plan is rebuilt from fresh metadata to check that it has not changed. */
-struct action_plan {
-    const struct action_plan *previewed; /* Valid only while action_ops.plan runs; see there. */
-    bool possible;
-    bool already_applied; /* The cluster is already in the requested state. */
-    bool expects_refusal; /* It is sent only for the server's reasons, so a dry run fails. */
-    bool is_declared; /* Its goal is a declared state, from which a dry run reports any drift. */
-    /* Why this plan cannot be resumed or undone although its kind can, or NULL. */
-    const char *irreversible;
-    bool shortens_retention; /* Data that it deletes does not return with an undo. */
-    bool pending;            /* The plan needs cluster data that is still being fetched. */
-    /* The operator confirms a rule instead of a list of rows, because the rows change from one poll
-     * to the next. The latest plan runs without another preview. */
-    bool volatile_rows;
-    struct action_healing *healing; /* The current request and those after it, or NULL. */
-    /* The last of them hands the work to the controller, so the rows are only a forecast. */
-    bool is_intent;
-    const void *data; /* The kind's own values, in `arena`; neither recorded nor compared. */
-    char title[TEXT_MAX];
-    /* The name of the object that the plan creates, as its list names it, or NULL. The plan or the
-     * spec owns it. It is neither recorded nor compared. */
-    const char *created;
-    struct action_detail details[ACTION_MAX_DETAILS];
-    int detail_count;
-    /* See consequences.h. These members are neither recorded nor compared. */
-    struct effect *effects; /* A list in `arena`, the latest first. */
-    struct action_detail consequences[ACTION_MAX_CONSEQUENCES];
-    int consequence_count;
-    struct action_figure figures[ACTION_MAX_FIGURES];
-    int figure_count;
-    const struct survey_needs *survey; /* Not NULL while the figures await their poll. */
-    const char *undo_limit;            /* Follows "possible", as in "for 1 day"; or NULL. */
-    /* Identifies the target (for example by topic id), to detect that it was recreated between the
-     * preview and execution. It is not displayed. */
-    char fingerprint[TEXT_MAX];
-    char notice[TEXT_MAX]; /* A warning, or the reason why the plan cannot run; may be empty. */
-    /* The topic name, group id or broker id that the operator must type to confirm a destructive
-     * action. Empty for other actions. */
-    char confirm_name[TEXT_MAX];
-    /* The request types that the plan needs, with one bit per enum action_phase value. */
-    unsigned phases;
-    /* The planned changes, one per partition or resource; allocated in `arena`. */
-    struct action_row *rows;
-    int row_count;
-    /* The indexes of the rows that the preview lists, in its order, or NULL for all rows in theirs.
-     * The engine sorts the rows that move replicas or leaders, the busiest first. */
-    int *listed;
-    int listed_count;
-    struct action_omission *omissions; /* Allocated in `arena`. */
-    int omission_count;
-    /* The number of planned changes that still need to be sent to the cluster. */
-    int change_count;
-    /* If true, a successful response is not enough: the action completes only once the change
-     * appears in the cluster metadata. */
-    bool needs_verification;
-    bool exact_replicas; /* The operator chose the replicas, so in-sync ones may be removed. */
-    bool unclean;        /* The election type is UNCLEAN. */
-    bool skips_handover; /* leader_moves_review() sets this and the next two. */
-    bool may_hand_over;
-    bool has_early_acks; /* A leader that it replaces may answer acks=1 before the commit. */
-    bool may_shrink_isr; /* A handover is expected to remove a slow follower from the ISR. */
-    bool copies_data;    /* The plan adds replicas, whose data can take a long time to copy. */
-    int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
-    struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */
-    int load_count;
-    bool has_traffic; /* The loads include bytes per second, and the chart shows those. */
-    struct arena arena;
-};
-
-/* Returns true if the plan both reassigns partitions and changes other objects. Each of its batches
- * has only one of the two types of row. */
-bool action_plan_is_mixed(const struct action_plan *plan);
-/* Returns true if applying the planned change `row` requires an admin request of type `phase`. */
-bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
-                      enum action_phase phase);
-/* Returns true if the planned change `row` has any effect: it is neither skipped nor a no-op. */
-bool action_row_changes(const struct action_plan *plan, const struct action_row *row);
-/* Returns the assignment that the row has after the request of type `phase`. */
-struct action_brokers action_row_assignment(const struct action_row *row, enum action_phase phase);
-bool action_brokers_equal(struct action_brokers a, struct action_brokers b);
-bool action_brokers_contain(struct action_brokers b, int32_t broker);
-/* Returns true if the planned change `row` creates a replica on `broker`. */
-bool action_row_adds(const struct action_row *row, int32_t broker);
-/* These return the number of replicas that `row` creates, and their total size as far as known. */
-int action_row_copies(const struct action_row *row);
-int64_t action_row_copy_bytes(const struct action_row *row);
-
-/* Counts the consecutive entries of plan->rows, from index `first`, that belong to the same
- * topic. */
-int action_rows_of_topic(const struct action_plan *plan, int first);
-
-/* The subset of an action's partitions that is sent in one admin request. `phase` is the request
- * type. The partitions are plan.rows[from] up to, but excluding, plan.rows[to]. */
-struct action_batch {
-    enum action_phase phase;
-    int from;
-    int to;
-};
-struct wire_str;
-/* Returns the index in plan->rows of the given partition, or -1 if that partition is not part of
- * the request described by `batch`. */
-int action_batch_find(const struct action_plan *plan, struct action_batch batch,
-                      struct wire_str topic, int32_t partition);
 
 /* The result of an admin request. Its pointers are valid only during the callback. */
 struct action_response {
@@ -504,6 +297,15 @@ struct action {
     bool verified; /* A poll has confirmed that the cluster is in the planned state. */
 };
 
+/* Plans the action `spec` against cluster state `m` and opens its preview. `a` must be zeroed
+ * before its first use. Always takes ownership of the contents of `spec`. Returns ERR_BUSY if
+ * another action is open, or ERR_NOT_FOUND if the target does not exist, with an error message in
+ * `text`. */
+enum err action_open(struct action *a, const struct model *m, const char *where,
+                     const struct action_spec *spec, struct err_text *text);
+/* Asks the operator whether to resume the interrupted action recorded in `entry`, unless another
+ * action is open. Always takes ownership of `entry`. */
+void action_offer_resume(struct action *a, struct change_entry *entry, const struct model *m);
 /* Records that the operator confirmed the previewed plan; plan.possible must be true. Before
  * sending anything, the action may prompt for the cluster or resource name, and then rechecks the
  * plan against fresh metadata. */
@@ -519,15 +321,6 @@ bool action_submit_name(struct action *a, const char *name, int64_t now_ms);
 void action_submit_password(struct action *a, const char *password, int64_t now_ms);
 /* Closes the action, but keeps its result readable until action_free(). It must not be running. */
 void action_close(struct action *a);
-/* Plans the action `spec` against cluster state `m` and opens its preview. `a` must be zeroed
- * before its first use. Always takes ownership of the contents of `spec`. Returns ERR_BUSY if
- * another action is open, or ERR_NOT_FOUND if the target does not exist, with an error message in
- * `text`. */
-enum err action_open(struct action *a, const struct model *m, const char *where,
-                     const struct action_spec *spec, struct err_text *text);
-/* Asks the operator whether to resume the interrupted action recorded in `entry`, unless another
- * action is open. Always takes ownership of `entry`. */
-void action_offer_resume(struct action *a, struct change_entry *entry, const struct model *m);
 /* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
 /* Returns true from the time that the first request is ready until the outcome is known. */
@@ -550,6 +343,9 @@ void action_sent(struct action *a);
 /* Ends the action with error `why` instead of sending its next admin request. The state must be
  * ACTION_READY. */
 void action_abort(struct action *a, const char *why);
+/* Handles the response to the action's in-flight admin request. */
+void action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
+
 /* Returns true if a broker copies the rows between its own log directories. */
 bool action_copies_locally(const struct action *a);
 /* See struct action_service. */
@@ -565,9 +361,6 @@ struct action_progress action_progress(const struct action *a);
 /* Returns true if requests remain to be sent, so that quitting would leave the action
  * unfinished. */
 bool action_has_more(const struct action *a);
-/* Handles the response to the action's in-flight admin request. */
-void action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
-
 /* Returns the length of the preview's list: the rows, if the kind lists them, and the omissions. */
 int action_listed_count(const struct action *a);
 /* Returns true if the action has ended, and its outcome includes that list. */

@@ -87,7 +87,7 @@ struct action_outcome {
 
 /* How a change that the change journal has recorded is undone or continued.
  *
- * The journal keeps the spec's topic, broker and group, and the fields of each row that action.h
+ * The journal keeps the spec's topic, broker and group, and the fields of each row that action_plan.h
  * marks as recorded. The engine makes a spec of the entry's kind with these targets, `entry` and
  * `undo`. The function below then fills in spec->data or changes the kind, and plan() builds the
  * plan from spec->entry. Use action_replan() if there is nothing to fill in, and see undo.h. */
@@ -217,6 +217,8 @@ bool action_verify_partition_count(const struct model *m, const char *topic, int
  * marked and recorded partitions. */
 void action_poll_group(const struct action_spec *spec, struct poll_scope *scope);
 
+/* Changes the state, which nothing else does. action_state.c lists the legal transitions. */
+void action_enter(struct action *a, enum action_state next);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
  * controller". */
 const char *action_awaited_node(const struct action *a);
@@ -305,8 +307,7 @@ void action_format_isr(char text[TEXT_MAX], const struct model_partition *p, con
 /* Appends the broker ids, as in "1,2,3". */
 void action_brokers_list(char text[TEXT_MAX], struct action_brokers b);
 
-/* Starts executing the plan: selects the first batch of partitions and sets the state to
- * ACTION_READY. The plan must contain at least one change. */
+/* Notes the cluster's health, and selects the first batch. The plan must contain a change. */
 void batch_begin(struct action *a, const struct model *m);
 /* Selects the next batch of rows to change. Returns false if the plan has no changes left. */
 bool batch_select_next(struct action *a);

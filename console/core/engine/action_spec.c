@@ -174,3 +174,19 @@ void action_poll_group(const struct action_spec *spec, struct poll_scope *scope)
         poll_offsets(scope, spec->entry->rows[i].topic, spec->entry->rows[i].partition);
     }
 }
+
+void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    if (spec->ops == NULL) {
+        return;
+    }
+    scope->parts |= spec->ops->reads.needs.parts;
+    scope->everything |= spec->ops->reads.needs.everything;
+    scope->broker_settings |= spec->ops->reads.needs.broker_settings;
+    scope->broken_links |= spec->ops->reads.needs.broken_links;
+    scope->features |= spec->ops->reads.needs.features;
+    scope->current_damage |= spec->ops->reads.needs.current_damage;
+    if (spec->ops->reads.poll_scope != NULL) {
+        spec->ops->reads.poll_scope(spec, scope);
+    }
+}

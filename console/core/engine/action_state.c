@@ -1,6 +1,40 @@
-/* Questions about an action's state. They change nothing, so every part of the engine may ask. */
+/* An action's legal transitions, and the questions about its state. */
 #include "common/wire/kafka_error.h"
 #include "console/core/engine/action_ops.h"
+
+#define TO(state) (1u << ACTION_##state)
+
+/* A snapshot that completes a draft leads back to its preview, or ends the action. */
+enum { UNCONFIRMED = TO(PREVIEW) | TO(OUTCOME) };
+
+/* The states that can follow each state, besides ACTION_CLOSED, which can follow any.
+ *
+ * Only ACTION_READY leads to a request. A plan's first request follows ACTION_CHECKING, and a
+ * further one follows ACTION_VERIFYING, which only an accepted request enters. An update of the
+ * throttle interrupts a state with a request of its own, and then returns to that state. */
+static const struct {
+    unsigned by_plan;
+    unsigned by_throttle;
+} transitions[] = {
+    [ACTION_CLOSED] = {TO(PREVIEW) | TO(RESUME_PROMPT)},
+    [ACTION_RESUME_PROMPT] = {0},
+    [ACTION_PREVIEW] = {TO(TYPING) | TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
+    [ACTION_TYPING] = {TO(TYPING) | TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
+    [ACTION_PASSWORD] = {TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
+    [ACTION_CHECKING] = {TO(READY) | TO(PREVIEW) | TO(OUTCOME)},
+    [ACTION_READY] = {TO(IN_FLIGHT) | TO(OUTCOME), TO(READY) | TO(VERIFYING)},
+    [ACTION_IN_FLIGHT] = {TO(VERIFYING) | TO(OUTCOME), TO(READY)},
+    [ACTION_VERIFYING] = {TO(READY) | TO(OUTCOME)},
+    [ACTION_OUTCOME] = {0, TO(READY)},
+};
+
+void action_enter(struct action *a, enum action_state next)
+{
+    unsigned legal = TO(CLOSED) | transitions[a->state].by_plan |
+                     (a->throttle.updating ? transitions[a->state].by_throttle : 0);
+    ASSERT((legal >> next & 1) != 0);
+    a->state = next;
+}
 
 bool action_reversible(const struct action *a)
 {

@@ -89,14 +89,12 @@ void batch_begin(struct action *a, const struct model *m)
         a->intent.before = a->plan.is_intent ? model_ref(m) : NULL;
         a->intent.left = a->plan.change_count;
         a->batch.phase = ACTION_PHASE_HEALING;
-        a->state = ACTION_READY;
         return;
     }
     bool any = batch_select_next(a);
     ASSERT(any);
     a->batch.phase = (enum action_phase)phase_from(a, 0);
     ASSERT(a->batch.phase < ACTION_PHASE_COUNT);
-    a->state = ACTION_READY;
 }
 
 /* Returns true if a partition in the current batch needs two requests: one to cancel its ongoing

@@ -145,15 +145,15 @@ void throttle_begin_update(struct action *a)
 {
     a->throttle.updating = true;
     a->throttle.suspended = a->state;
-    a->state = ACTION_READY;
+    action_enter(a, ACTION_READY);
 }
 
 void throttle_end_update(struct action *a, const char *error, int64_t now_ms)
 {
     struct action_throttle *t = &a->throttle;
+    action_enter(a, t->suspended);
     t->updating = false;
     t->error[0] = '\0';
-    a->state = t->suspended;
     if (error != NULL) {
         text_add(t->error, "The throttle could not be updated: %s.", TEXT_SAFE(error));
     } else {
