@@ -47,7 +47,7 @@ static void update_estimate(struct action *a, const struct model *m)
 
 static void keep_for_query(struct action *a, const struct model *m)
 {
-    if (a->spec.ops != NULL && a->spec.ops->reads.query != NULL) {
+    if (a->spec.query != NULL) {
         model_unref(a->snapshot);
         a->snapshot = model_ref(m);
     }
@@ -196,7 +196,7 @@ static bool is_fresh(const struct action *a, const struct model *m, int64_t sinc
                      char why[TEXT_MAX])
 {
     const struct action_ops *ops = a->spec.ops;
-    if (ops->reads.query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
+    if (a->spec.query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
         return false;
     }
     if (a->batch.phase == ACTION_PHASE_HEALING &&

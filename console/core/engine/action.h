@@ -104,6 +104,10 @@ struct action_spec {
     int64_t now_ms;                 /* When the command was given; the base of relative times. */
     int64_t extra_timeout_ms;       /* Added to each wait for the cluster, for a large input. */
     struct change_journal *journal; /* For kinds that look up earlier actions; borrowed. */
+    /* These start as the kind's reads.query and reads.extra_timeout_ms. A kind that needs a query
+     * only for some arguments or clusters sets them in parse() or resolve(). */
+    void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
+    int64_t planning_ms;
     /* The `data` of the latest query, if the kind has one. Set before plan() and verify() run. */
     const void *queried;
 };

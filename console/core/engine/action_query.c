@@ -94,7 +94,7 @@ void action_query_advance(struct action_query **slot, struct action *a, struct a
     *q = (struct action_query){
         .action = a, .client = client, .started_ms = now_ms, .pending = 1, .slot = slot};
     *slot = a->running_query = q;
-    a->spec.ops->reads.query(q, &a->spec, a->snapshot);
+    a->spec.query(q, &a->spec, a->snapshot);
     RELEASE_AND_NULL(model_unref, a->snapshot);
     action_query_release(q);
 }

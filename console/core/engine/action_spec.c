@@ -19,6 +19,8 @@ const struct action_ops *action_kind_named(const char *name)
 void *action_spec_set_kind(struct action_spec *spec, const struct action_ops *ops)
 {
     spec->ops = ops;
+    spec->query = ops->reads.query;
+    spec->planning_ms = ops->reads.extra_timeout_ms;
     spec->data = ops->data_size == 0 ? NULL : arena_alloc(&spec->arena, ops->data_size);
     return spec->data;
 }

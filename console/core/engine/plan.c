@@ -188,7 +188,7 @@ bool plan_build(const struct action *a, struct action_plan *plan, const struct m
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Continue");
     }
-    if (a->spec.ops->reads.query != NULL && a->query == NULL) {
+    if (a->spec.query != NULL && a->query == NULL) {
         await_query(a, plan, m);
         return true;
     }

@@ -38,8 +38,6 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-#define DRAIN .name = "drain", .plan = plan_drain, .replay.empties_broker = true, REBALANCE_OPS
-
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
 {
     controller_plan_query(q, spec, m);
@@ -54,10 +52,18 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
-    static const struct action_ops asking = {DRAIN, CONTROLLER_PLAN_OPS, .reads.query = query};
-    controller_plan_resolve(spec, m, &asking, HEALING_DRAIN);
+    controller_plan_resolve(spec, m, HEALING_DRAIN);
+    if (spec->query != NULL) {
+        spec->query = query;
+    }
     return ERR_NONE;
 }
 
-const struct action_ops action_drain = {DRAIN, .arguments = {action_spec_set_broker},
-                                        .resolve = resolve};
+const struct action_ops action_drain = {
+    .name = "drain",
+    .plan = plan_drain,
+    .replay.empties_broker = true,
+    REBALANCE_OPS,
+    .arguments = {action_spec_set_broker},
+    .resolve = resolve,
+};

@@ -27,16 +27,17 @@ static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-#define FILL .name = "spread", .plan = plan_fill, REBALANCE_OPS
-
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
-    static const struct action_ops asking = {FILL, CONTROLLER_PLAN_OPS,
-                                             .reads.query = controller_plan_query};
-    controller_plan_resolve(spec, m, &asking, HEALING_FILL);
+    controller_plan_resolve(spec, m, HEALING_FILL);
     return ERR_NONE;
 }
 
-const struct action_ops action_spread = {FILL, .arguments = {action_spec_set_broker},
-                                         .resolve = resolve};
+const struct action_ops action_spread = {
+    .name = "spread",
+    .plan = plan_fill,
+    REBALANCE_OPS,
+    .arguments = {action_spec_set_broker},
+    .resolve = resolve,
+};

@@ -58,24 +58,27 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return !exists;
 }
 
-#define UNREGISTRATION                                                                             \
-    .name = "unregister", .plan = plan_unregister, .preview.kafka_command = kafka_command,         \
-    .preview.confirm_hint = "y: unregister", .send = send_request, .verify = verify,               \
-    .outcome.state_label = "broker", .outcome.failed = "Unregistration failed",                    \
-    .outcome.api = "UnregisterBroker",                                                             \
-    .replay.irreversible = "only the broker can register itself; start it again"
-
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
-    static const struct action_ops with_held_topics = {UNREGISTRATION,
-                                                       .reads.query = held_topics_query};
     if (m->healing != NULL) {
-        action_spec_set_kind(spec, &with_held_topics);
+        spec->query = held_topics_query;
     }
     return ERR_NONE;
 }
 
-const struct action_ops action_unregister = {UNREGISTRATION, .arguments = {action_spec_set_broker},
-                                             .resolve = resolve};
+const struct action_ops action_unregister = {
+    .name = "unregister",
+    .plan = plan_unregister,
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: unregister",
+    .send = send_request,
+    .verify = verify,
+    .outcome.state_label = "broker",
+    .outcome.failed = "Unregistration failed",
+    .outcome.api = "UnregisterBroker",
+    .replay.irreversible = "only the broker can register itself; start it again",
+    .arguments = {action_spec_set_broker},
+    .resolve = resolve,
+};

@@ -65,15 +65,16 @@ static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-#define BALANCE_BYTES .name = "balance-bytes", .plan = plan_bytes, REBALANCE_OPS
-
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
-    static const struct action_ops asking = {BALANCE_BYTES, CONTROLLER_PLAN_OPS,
-                                             .reads.query = controller_plan_query};
-    controller_plan_resolve(spec, m, &asking, HEALING_REBALANCE);
+    controller_plan_resolve(spec, m, HEALING_REBALANCE);
     return ERR_NONE;
 }
 
-const struct action_ops action_balance_bytes = {BALANCE_BYTES, .resolve = resolve};
+const struct action_ops action_balance_bytes = {
+    .name = "balance-bytes",
+    .plan = plan_bytes,
+    REBALANCE_OPS,
+    .resolve = resolve,
+};

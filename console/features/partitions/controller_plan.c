@@ -4,10 +4,13 @@
 #include "console/core/snapshot/healing.h"
 
 void controller_plan_resolve(struct action_spec *spec, const struct model *m,
-                             const struct action_ops *asking, enum healing_trigger trigger)
+                             enum healing_trigger trigger)
 {
     if (m->healing != NULL || m->awaits_healing) {
-        ((struct controller_plan *)action_spec_set_kind(spec, asking))->trigger = trigger;
+        struct controller_plan unasked = {.trigger = trigger};
+        spec->data = arena_dup(&spec->arena, &unasked, sizeof unasked);
+        spec->query = controller_plan_query;
+        spec->planning_ms = CONTROLLER_PLAN_TIMEOUT_MS;
     }
 }
 

@@ -22,12 +22,9 @@ struct controller_plan {
 /* A query operation that fills in spec->data, and leaves q->data alone. */
 void controller_plan_query(struct action_query *q, const struct action_spec *spec,
                            const struct model *m);
-#define CONTROLLER_PLAN_OPS                                                                        \
-    .data_size = sizeof(struct controller_plan),                                                   \
-    .reads.extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS
-/* Changes the kind to `asking`, which has that query, if the cluster may have self-healing. */
+/* Gives the spec that query and its data, if the cluster may have self-healing. */
 void controller_plan_resolve(struct action_spec *spec, const struct model *m,
-                             const struct action_ops *asking, enum healing_trigger trigger);
+                             enum healing_trigger trigger);
 /* Like planning_outcomes(), for from->preview. The replica lists belong to the spec. */
 struct planning_outcome *controller_plan_outcomes(const struct controller_plan *from,
                                                   const struct planning *input,

@@ -415,9 +415,7 @@ const struct controller_plan *rebalance_delegated_plan(const struct action_spec 
                                                        const struct model *m)
 {
     static const struct controller_plan unasked;
-    return !rebalance_is_delegated(spec, m) ? NULL
-           : spec->ops->reads.query != NULL ? spec->data
-                                            : &unasked;
+    return !rebalance_is_delegated(spec, m) ? NULL : spec->query != NULL ? spec->data : &unasked;
 }
 
 /* Replaces the forecast with the progress of the work that the controller already has. */

@@ -108,8 +108,8 @@ static void read_hold(struct action_query *q, const void *response, void *report
 }
 
 /* The controller decides the hold time of each topic separately. */
-static void query_holds(struct action_query *q, const struct action_spec *spec,
-                        UNUSED const struct model *m)
+void bulk_delete_query_holds(struct action_query *q, const struct action_spec *spec,
+                             UNUSED const struct model *m)
 {
     hold_report *reports = arena_array(&q->arena, (size_t)spec->mark_count, sizeof(hold_report));
     q->data = reports;
@@ -340,17 +340,22 @@ static bool verify_groups(const struct action *a, const struct model *m, char no
     .reads.needs.parts = 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,           \
     .reads.needs.everything = true, .preview.row = format_row,                                     \
     .preview.confirm_hint = "y: delete", .outcome.failed = "Deletion failed"
-#define TOPIC_DELETION                                                                             \
-    DELETION, .name = "topics-delete",                                                             \
-        .reads.poll_scope = poll_topics, .reads.is_fresh = topics_are_fresh, .plan = plan_topics,  \
-        .send = send_topics, .read_response = read_topics, .verify = verify_topics,                \
-        .outcome.state_label = "topics", .outcome.api = "DeleteTopics",                            \
-        .replay.undo = undo_topics,                                                                \
-        .replay.lasting_effect = "the failure of any writes while the topics were deleted"
+const struct action_ops bulk_delete_topics = {
+    DELETION,
+    .name = "topics-delete",
+    .reads.poll_scope = poll_topics,
+    .reads.is_fresh = topics_are_fresh,
+    .plan = plan_topics,
+    .send = send_topics,
+    .read_response = read_topics,
+    .advance = check_final_uploads,
+    .verify = verify_topics,
+    .outcome.state_label = "topics",
+    .outcome.api = "DeleteTopics",
+    .replay.undo = undo_topics,
+    .replay.lasting_effect = "the failure of any writes while the topics were deleted",
+};
 
-const struct action_ops bulk_delete_topics = {TOPIC_DELETION};
-const struct action_ops bulk_delete_held_topics = {TOPIC_DELETION, .reads.query = query_holds,
-                                                   .advance = check_final_uploads};
 const struct action_ops bulk_delete_groups = {
     DELETION,
     .name = "groups-delete",

@@ -54,7 +54,7 @@ bool held_topics_explain_stranded(const struct list_deleted_topics_response *hel
 bool held_topics_warn_stranded(const struct action_spec *spec, char out[TEXT_MAX])
 {
     const struct list_deleted_topics_response *held = spec->queried;
-    if (spec->ops->reads.query == NULL) {
+    if (spec->query == NULL) {
         return false;
     }
     if (held == NULL ||

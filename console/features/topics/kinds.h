@@ -14,7 +14,6 @@ extern const struct action_ops action_topic_create;
 
 /* topic_delete.c */
 extern const struct action_ops action_topic_delete;
-extern const struct action_ops action_topic_hold;
 
 /* topic_undelete.c */
 extern const struct action_ops action_topic_undelete;

@@ -15,8 +15,6 @@ static bool parse_count(const char *word, const char *what, int32_t max, int32_t
            action_parse_number(word, what, 1, max, out, text) == ERR_NONE;
 }
 
-static const struct action_ops create_with_defaults;
-
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct resource_change *t = spec->data;
@@ -31,9 +29,6 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
         !parse_count(first_config > 2 ? spec->args[2] : "-1", "a replication factor", 100,
                      &t->replicas, text)) {
         return ERR_INVALID;
-    }
-    if (t->partitions < 0 || t->replicas < 0) {
-        spec->ops = &create_with_defaults;
     }
     return config_list_parse(&t->configs, &spec->arena, spec->args + first_config,
                              spec->arg_count - first_config, false, text);
@@ -145,14 +140,31 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return action_verify_partition_count(m, a->spec.topic, t->partitions, now);
 }
 
-#define TOPIC_CREATE                                                                               \
-    .name = "topic-create", .data_size = sizeof(struct resource_change), .parse = parse,           \
-    .reads.poll_scope = poll_scope, .plan = plan_create, .preview.kafka_command = kafka_command,   \
-    .preview.confirm_hint = "y: create", .send = send_request, .can_validate = true,               \
-    .verify = verify, .outcome.state_label = "topic", .outcome.failed = "Topic creation failed",   \
-    .outcome.api = "CreateTopics",                                                                 \
-    .replay.irreversible = "the topic may already hold records; remove it with `topic delete`"
-
-const struct action_ops action_topic_create = {TOPIC_CREATE};
 /* A command that omits a count first asks the controller for it. */
-static const struct action_ops create_with_defaults = {TOPIC_CREATE, .reads.query = query_defaults};
+static enum err resolve(struct action_spec *spec, UNUSED const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    const struct resource_change *t = spec->data;
+    if (t->partitions < 0 || t->replicas < 0) {
+        spec->query = query_defaults;
+    }
+    return ERR_NONE;
+}
+
+const struct action_ops action_topic_create = {
+    .name = "topic-create",
+    .data_size = sizeof(struct resource_change),
+    .parse = parse,
+    .resolve = resolve,
+    .reads.poll_scope = poll_scope,
+    .plan = plan_create,
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: create",
+    .send = send_request,
+    .can_validate = true,
+    .verify = verify,
+    .outcome.state_label = "topic",
+    .outcome.failed = "Topic creation failed",
+    .outcome.api = "CreateTopics",
+    .replay.irreversible = "the topic may already hold records; remove it with `topic delete`",
+};

@@ -9,20 +9,6 @@
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/kinds.h"
 
-/* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
-static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
-                                 UNUSED struct err_text *text)
-{
-    if (spec->marks != NULL) {
-        spec->topic[0] = '\0';
-        action_spec_set_kind(spec,
-                             m->healing != NULL ? &bulk_delete_held_topics : &bulk_delete_topics);
-    } else if (m->healing != NULL) {
-        action_spec_set_kind(spec, &action_topic_hold);
-    }
-    return ERR_NONE;
-}
-
 static bool is_held(const struct list_deleted_topics_response *held, const struct action_row *row)
 {
     return ARRAY_ANY(t, held->topics.items, held->topics.count,
@@ -141,15 +127,33 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     return ERR_NONE;
 }
 
-#define DELETION                                                                                   \
-    .name = "topic-delete", .plan = plan_deletion, .preview.kafka_command = kafka_command,         \
-    .preview.confirm_hint = "y: delete", .send = send_request, .verify = verify,                   \
-    .outcome.state_label = "topic", .outcome.failed = "Deletion failed",                           \
-    .outcome.api = "DeleteTopics",                                                                 \
-    .replay.lasting_effect = "the failure of any writes while the topic was deleted",              \
-    .replay.undo = undo
+/* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
+                                 UNUSED struct err_text *text)
+{
+    if (spec->marks != NULL) {
+        spec->topic[0] = '\0';
+        action_spec_set_kind(spec, &bulk_delete_topics);
+    }
+    if (m->healing != NULL) {
+        spec->query = spec->marks != NULL ? bulk_delete_query_holds : query;
+    }
+    return ERR_NONE;
+}
 
-const struct action_ops action_topic_delete = {DELETION, .arguments = {action_spec_set_topic},
-                                               .resolve = resolve_deletion};
-const struct action_ops action_topic_hold = {DELETION, .reads.query = query,
-                                             .advance = check_final_upload};
+const struct action_ops action_topic_delete = {
+    .name = "topic-delete",
+    .plan = plan_deletion,
+    .preview.kafka_command = kafka_command,
+    .preview.confirm_hint = "y: delete",
+    .send = send_request,
+    .advance = check_final_upload,
+    .verify = verify,
+    .outcome.state_label = "topic",
+    .outcome.failed = "Deletion failed",
+    .outcome.api = "DeleteTopics",
+    .replay.lasting_effect = "the failure of any writes while the topic was deleted",
+    .replay.undo = undo,
+    .arguments = {action_spec_set_topic},
+    .resolve = resolve_deletion,
+};
