@@ -13,6 +13,7 @@
 #include "console/features/security/alter_security.h"
 #include "console/features/security/policy_preview.h"
 #include "console/features/settings/alter_configs.h"
+#include "console/features/settings/config_lookup.h"
 
 enum { BATCH_ROWS = 500 };
 
@@ -154,7 +155,7 @@ static bool changes_default(const struct planner *pl, const char *key, const cha
     FOR_EACH(name, names, ARRAY_LENGTH(names)) {
         const struct manifest_config *c = find_config(&pl->wanted->defaults, *name);
         struct model_setting now;
-        if (alter_configs_find_default(&pl->plan->arena, &pl->queried->broker, *name, &now) &&
+        if (config_lookup_default(&pl->plan->arena, &pl->queried->broker, *name, &now) &&
             (c != NULL ? !config_value_is_equivalent(now.cluster_value, c->change.value)
                        : prunes_default(pl, &now))) {
             *value = text_or(c != NULL ? c->change.value : NULL, now.fallback);
@@ -226,10 +227,9 @@ static void plan_config(struct planner *pl, const struct manifest_topic *w,
     char description[TEXT_MAX] = "";
     const char *key = c.change.key;
     enum apply_step step = t != NULL ? APPLY_ALTER_CONFIGS : APPLY_ALTER_DEFAULTS;
-    const struct model_setting *own = alter_configs_find_topic_setting(s, key);
+    const struct model_setting *own = config_lookup_find(CONFIG_RESOURCE_TOPIC, s, key);
     struct model_setting now = own != NULL ? *own : (struct model_setting){0};
-    bool exists =
-        t != NULL ? own != NULL : alter_configs_find_default(&pl->plan->arena, s, key, &now);
+    bool exists = t != NULL ? own != NULL : config_lookup_default(&pl->plan->arena, s, key, &now);
     const char *obstacle = !exists ? "unknown config name"
                            : now.sensitive
                                ? "brokers hide its value; use `topic alter` or `cluster alter`"

@@ -1,6 +1,6 @@
 /* Alters configs with IncrementalAlterConfigs (KIP-339): those of a topic, of all topics that match
- * a pattern, of a group, of a client metrics subscription, of a broker or of the cluster, and a
- * broker's log levels (KIP-412).
+ * a pattern, of a group, of a broker or of the cluster. Log levels, subscriptions and cordons are
+ * configs too, and their kinds use these operations.
  *
  * A row is named after its config, or "NAME CONFIG" if the spec has a pattern or marks. A sensitive
  * value is only in the row's data, so that it reaches neither the screen nor the change journal. */
@@ -8,8 +8,6 @@
 
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/mirror.h"
-#include "common/wire/node_conditions.h"
-#include "console/base/clock.h"
 #include "console/base/config_value.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
@@ -18,23 +16,15 @@
 #include "console/core/engine/marked.h"
 #include "console/core/engine/record_loss.h"
 #include "console/core/engine/undo.h"
-#include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/healing.h"
-#include "console/core/text/command.h"
+#include "console/features/settings/config_lookup.h"
+#include "console/features/settings/confirmed_time.h"
 #include "console/features/settings/dead_letter_setting.h"
 #include "console/features/settings/kinds.h"
 #include "console/features/settings/resource_requests.h"
 
 #define HIDDEN         "(hidden)"
-#define CONFIRMED_TIME "clock.confirmed.time.ms"
 #define MIN_ISR        "min.insync.replicas"
-
-struct config_spec {
-    struct config_list changes;
-    /* Instead of `changes`: the log directory to add to cordoned.log.dirs or to remove, or NULL. */
-    const char *directory;
-    bool cordons;
-};
 
 struct config_row {
     const char *resource; /* A topic or a marked group. NULL for the spec's own resource. */
@@ -45,7 +35,28 @@ struct config_row {
     const char *inherited_after;
 };
 
-static enum err parse_changes(struct action_spec *spec, struct err_text *text)
+static const struct config_subject topics = {CONFIG_RESOURCE_TOPIC, "Alter configs of topic",
+                                             "topics"};
+static const struct config_subject groups = {CONFIG_RESOURCE_GROUP, "Alter configs of group",
+                                             "groups"};
+static const struct config_subject brokers = {CONFIG_RESOURCE_BROKER, "Alter configs of broker",
+                                              "brokers"};
+
+static const struct config_subject *subject_of(const struct action_spec *spec)
+{
+    const struct config_spec *c = spec->data;
+    return c->subject != NULL       ? c->subject
+           : spec->topic[0] != '\0' ? &topics
+           : spec->group[0] != '\0' ? &groups
+                                    : &brokers;
+}
+
+static enum config_resource resource_of(const struct action_spec *spec)
+{
+    return subject_of(spec)->type;
+}
+
+enum err alter_configs_parse(struct action_spec *spec, struct err_text *text)
 {
     struct config_spec *c =
         spec->data != NULL ? spec->data : action_spec_set_kind(spec, &action_alter_configs);
@@ -59,48 +70,6 @@ static enum err parse_changes(struct action_spec *spec, struct err_text *text)
                         "or `barnabas mirror failover` if the source is lost");
     }
     return ERR_NONE;
-}
-
-static enum err parse_levels(struct action_spec *spec, struct err_text *text)
-{
-    struct config_list *list = &((struct config_spec *)spec->data)->changes;
-    list->items = arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *list->items);
-    for (int i = 1; i < spec->arg_count; i++) {
-        char *level = arena_strdup(&spec->arena, spec->args[i]);
-        const char *logger = strchr(level, '=') == NULL ? "root" : strsep(&level, "=");
-        for (char *c = level; *c != '\0'; c++) {
-            *c = (char)toupper((unsigned char)*c);
-        }
-        if (!command_list_contains("FATAL ERROR WARN INFO DEBUG TRACE", level)) {
-            return ERR_FAIL(
-                text, ERR_INVALID,
-                "%.300s: expected [LOGGER=]LEVEL, with FATAL, ERROR, WARN, INFO, DEBUG or TRACE",
-                spec->args[i]);
-        }
-        list->items[list->count++] = (struct config_change){logger, level};
-    }
-    return action_spec_set_broker(spec, spec->args[0], text);
-}
-
-static enum err parse_cordon(struct action_spec *spec, struct err_text *text)
-{
-    bool cordons = spec->ops == &action_cordon;
-    struct config_spec *c = action_spec_set_kind(spec, &action_alter_configs);
-    char *path = arena_strdup(&spec->arena, spec->args[1]);
-    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';) {
-        path[--length] = '\0';
-    }
-    *c = (struct config_spec){.directory = path, .cordons = cordons};
-    return action_spec_set_broker(spec, spec->args[0], text);
-}
-
-static enum config_resource resource_of(const struct action_spec *spec)
-{
-    return spec->ops == &action_log_levels            ? CONFIG_RESOURCE_LOGGERS
-           : spec->ops == &action_subscription_config ? CONFIG_RESOURCE_SUBSCRIPTION
-           : spec->topic[0] != '\0'                   ? CONFIG_RESOURCE_TOPIC
-           : spec->group[0] != '\0'                   ? CONFIG_RESOURCE_GROUP
-                                                      : CONFIG_RESOURCE_BROKER;
 }
 
 static bool has_marked_groups(const struct action_spec *spec)
@@ -148,14 +117,12 @@ static bool selects_topic(const struct action_spec *spec, const struct model_top
     return false;
 }
 
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+void alter_configs_poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     const struct config_spec *c = spec->data;
     LOCAL_ARENA(arena);
     scope->parts |= 1u << MODEL_SETTINGS;
-    if (resource_of(spec) == CONFIG_RESOURCE_LOGGERS) {
-        poll_scope_add_loggers(scope, spec->broker);
-    } else if (has_marked_groups(spec)) {
+    if (has_marked_groups(spec)) {
         for (int i = 0; i < count_marked(spec); i++) {
             poll_scope_add_named_settings(scope, CONFIG_RESOURCE_GROUP,
                                           marked_resource(&arena, spec, i));
@@ -175,16 +142,7 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     scope->topic_settings |=
         spec->topic[0] == '\0' && spec->group[0] == '\0' &&
         ARRAY_ANY(change, c->changes.items, c->changes.count, str_equal(change->key, MIN_ISR));
-    if (ARRAY_ANY(change, c->changes.items, c->changes.count,
-                  str_equal(change->key, CONFIRMED_TIME))) {
-        /* The conditions of brokers and controllers arrive with the statistics of these parts. */
-        scope->parts |= 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM;
-        scope->standard_apis = false;
-    }
-    if (c->directory != NULL) {
-        scope->parts |= 1u << MODEL_LOG_DIRS;
-        scope->dir_contents[scope->dir_contents_count++] = spec->broker;
-    }
+    confirmed_time_poll_scope(&c->changes, scope);
 }
 
 static bool is_cluster_wide(const struct action_spec *spec)
@@ -192,11 +150,8 @@ static bool is_cluster_wide(const struct action_spec *spec)
     return resource_of(spec) == CONFIG_RESOURCE_BROKER && spec->broker == MODEL_NO_BROKER;
 }
 
-/* Returns the current configs of a topic or marked group or, if `name` is NULL, of the spec's
- * resource. Returns NULL if they have not been read. The first live broker supplies the
- * cluster-wide defaults. */
-static const struct model_settings *find_settings(const struct action_spec *spec, const char *name,
-                                                  const struct model *m)
+const struct model_settings *alter_configs_find_settings(const struct action_spec *spec,
+                                                         const char *name, const struct model *m)
 {
     bool is_named = spec->group[0] != '\0';
     struct model_settings key = {is_named ? NULL : name,
@@ -240,10 +195,7 @@ static void add_inherited_values(struct action_plan *plan, struct action_row *ro
     row->detail = row->from_text == NULL ? data->inherited_before : data->inherited_after;
 }
 
-/* Returns the config's value if it is a dynamic override on this topic or broker, otherwise NULL.
- * This is the value that an undo restores. Restoring an inherited value would wrongly create an
- * override. */
-static const char *own_value(const struct action_spec *spec, const struct model_setting *now)
+const char *alter_configs_own_value(const struct action_spec *spec, const struct model_setting *now)
 {
     if (now == NULL || is_cluster_wide(spec)) {
         return now == NULL                                           ? NULL
@@ -253,79 +205,6 @@ static const char *own_value(const struct action_spec *spec, const struct model_
     bool elsewhere = resource_of(spec) == CONFIG_RESOURCE_BROKER && now->source != NULL &&
                      strcmp(now->source, "broker") != 0;
     return !now->set || elsewhere ? NULL : now->sensitive ? HIDDEN : now->value;
-}
-
-/* Returns true for the dynamic broker configs that Apache Kafka does not have. */
-static bool is_barnabasd_config(const char *key)
-{
-    return command_list_contains(
-        "client.memory.max.bytes client.memory.max.bytes.per.principal "
-        "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
-        "network.threads.min.load.percent remote.log.reader.cache.bytes "
-        "deleted.topic.retention.ms remote.backup.interval.ms "
-        "remote.backup.history.ms remote.backup.target.ms "
-        "log.acks.one.early.response metrics.detail remote.log.scrubber.interval.ms "
-        "remote.log.scrubber.read.max.bytes.per.day "
-        "remote.backup.election.timeout.ms "
-        "self.healing.disk.mode self.healing.disk.threshold.percent "
-        "self.healing.fill.mode self.healing.grow.mode self.healing.max.bytes.per.second "
-        "self.healing.max.failed.brokers self.healing.rack.mode "
-        "self.healing.max.moves.per.broker self.healing.rebuild.mode "
-        "self.healing.rebuild.delay.ms clock.confirmed.time.ms clock.trust.delay.ms",
-        key);
-}
-
-/* barnabasd lists a backup target if the topic or the cluster has one. */
-static const struct model_setting no_backup = {
-    .name = "remote.backup.target.ms", .value = "-1", .source = "default"};
-
-const struct model_setting *alter_configs_find_topic_setting(const struct model_settings *s,
-                                                             const char *key)
-{
-    static const struct model_setting unlisted[] = {
-        {.name = "acks.one.early.response", .source = "default"},
-        {.name = "deleted.topic.retention.ms", .source = "default"},
-        {.name = "remote.backup.history.ms", .source = "default"},
-        {.name = "remote.backup.target.ms", .source = "default"}};
-    const struct model_setting *now = model_find_setting(s, key);
-    const struct model_setting *erases = model_find_setting(s, "remote.log.delete.on.disable");
-    /* A Kafka broker omits an inherited target, so the controller must still protect the backup. */
-    if (now == NULL && str_equal(key, no_backup.name) && erases != NULL &&
-        config_value_equal(erases->value, "false")) {
-        return &no_backup;
-    }
-    return now != NULL
-               ? now
-               : ARRAY_FIND(one, unlisted, ARRAY_LENGTH(unlisted), strcmp(one->name, key) == 0);
-}
-
-/* Returns a config's current state, or NULL if the resource has no such config. Brokers list the
- * throttle rates, barnabasd's own configs and those of one listener only while they are set. */
-static const struct model_setting *find_setting(const struct action_spec *spec,
-                                                const struct model_settings *s, const char *key)
-{
-    static const char prefix[] = "listener.name.";
-    static const struct model_setting unset = {.source = "default"};
-    static const struct model_setting unset_secret = {.source = "default", .sensitive = true};
-    const struct model_setting *now = resource_of(spec) == CONFIG_RESOURCE_TOPIC
-                                          ? alter_configs_find_topic_setting(s, key)
-                                          : model_find_setting(s, key);
-    if (now != NULL || resource_of(spec) != CONFIG_RESOURCE_BROKER) {
-        return now;
-    }
-    if (str_equal(key, no_backup.name)) {
-        return &no_backup;
-    }
-    if (starts_with(key, prefix) && strchr(key + strlen(prefix), '.') != NULL) {
-        const struct model_setting *base =
-            model_find_setting(s, strchr(key + strlen(prefix), '.') + 1);
-        return base == NULL || base->sensitive ? &unset_secret : &unset;
-    }
-    bool is_throttle =
-        command_list_contains("leader.replication.throttled.rate "
-                              "follower.replication.throttled.rate " DIR_MOVE_THROTTLE_CONFIG,
-                              key);
-    return is_throttle || is_barnabasd_config(key) ? &unset : NULL;
 }
 
 struct planner {
@@ -339,30 +218,6 @@ struct planner {
     const char *barnabasd_config; /* One that is being set and that Apache Kafka lacks, or NULL. */
 };
 
-/* barnabasd has only the root logger, and treats Kafka's two outermost levels as their neighbours.
- */
-static const char *effective_value(const struct model_settings *s, const char *value)
-{
-    bool is_barnabasd = s->loggers && s->count == 1;
-    return is_barnabasd && str_equal(value, "TRACE")   ? "DEBUG"
-           : is_barnabasd && str_equal(value, "FATAL") ? "ERROR"
-                                                       : value;
-}
-
-/* Without log.retention.ms, a broker uses log.retention.minutes, and then log.retention.hours. */
-static const char *value_in_force(const struct model_settings *s, const char *key,
-                                  const char *value, char out[TEXT_MAX])
-{
-    const struct model_setting *next = model_find_setting(s, "log.retention.minutes");
-    next =
-        next != NULL && next->value != NULL ? next : model_find_setting(s, "log.retention.hours");
-    if (value != NULL || !str_equal(key, "log.retention.ms") || next == NULL ||
-        next->value == NULL) {
-        return value;
-    }
-    return text_number(config_value_scale(next->name, config_value_number(next->value)), out);
-}
-
 /* Setting a store's path again makes the broker reload it (KIP-226). */
 static bool has_effect_if_repeated(const struct action_spec *spec, struct config_change change)
 {
@@ -375,10 +230,10 @@ static const char *explain_unknown_config(const struct planner *pl, const struct
 {
     const char *prefixed = TEXT_FORMAT("log.%s", key);
     return resource_of(pl->spec) == CONFIG_RESOURCE_BROKER &&
-                   find_setting(pl->spec, s, prefixed) != NULL
+                   config_lookup_find(resource_of(pl->spec), s, prefixed) != NULL
                ? arena_printf(&pl->plan->arena, "unknown config name; for brokers it is %s",
                               prefixed)
-               : "unknown config name";
+               : text_or(subject_of(pl->spec)->unknown_name, "unknown config name");
 }
 
 /* Adds one change of the resource that has the configs `s`. `t` is NULL unless that is a topic. */
@@ -386,9 +241,9 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
                         const struct model_settings *s, struct config_change change)
 {
     struct action_plan *plan = pl->plan;
-    const struct model_setting *now = find_setting(pl->spec, s, change.key);
-    const char *from = own_value(pl->spec, now);
-    const char *to = change.value = effective_value(s, change.value);
+    const struct model_setting *now = config_lookup_find(resource_of(pl->spec), s, change.key);
+    const char *from = alter_configs_own_value(pl->spec, now);
+    const char *to = change.value;
     struct config_row *data = arena_alloc(&plan->arena, sizeof *data);
     *data = (struct config_row){arena_strdup_or_null(&plan->arena, t == NULL ? pl->group : t->name),
                                 change, .is_sensitive = now != NULL && now->sensitive};
@@ -408,12 +263,11 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
     /* An override that a broker no longer knows is reported as read-only, but can be deleted. */
     if (now == NULL || (now->read_only && (to != NULL || from == NULL))) {
         pl->blocker = row->skip_reason =
-            now != NULL  ? "read-only config; edit the broker's config file and restart it"
-            : s->loggers ? "unknown logger; see `broker describe --loggers`"
-                         : explain_unknown_config(pl, s, change.key);
+            now != NULL ? "read-only config; edit the broker's config file and restart it"
+                        : explain_unknown_config(pl, s, change.key);
         return;
     }
-    if (to != NULL && t == NULL && is_barnabasd_config(change.key)) {
+    if (to != NULL && t == NULL && config_lookup_is_barnabasd_only(change.key)) {
         pl->barnabasd_config = change.key;
     }
     /* A broker's own override hides the values that the other brokers use. */
@@ -429,11 +283,12 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
         plan->irreversible =
             "brokers do not reveal sensitive values, and the change journal does not keep them";
     } else if (pl->spec->group[0] == '\0') {
-        PLAN_EFFECT(
-            plan, EFFECT_CHANGES_SETTING, .topic = data->resource, .broker = pl->spec->broker,
-            .key = change.key, .old_value = value_in_force(s, change.key, now->value, TEXT_BUFFER),
-            .new_value = value_in_force(s, change.key, text_or(to, now->fallback), TEXT_BUFFER),
-            .removes_override = to == NULL);
+        PLAN_EFFECT(plan, EFFECT_CHANGES_SETTING, .topic = data->resource,
+                    .broker = pl->spec->broker, .key = change.key,
+                    .old_value = config_lookup_in_force(s, change.key, now->value, TEXT_BUFFER),
+                    .new_value = config_lookup_in_force(s, change.key, text_or(to, now->fallback),
+                                                        TEXT_BUFFER),
+                    .removes_override = to == NULL);
     }
 }
 
@@ -443,7 +298,7 @@ static const struct model_settings *require_settings(struct planner *pl,
                                                      const struct model_topic *t)
 {
     const char *name = t == NULL ? pl->group : t->name;
-    const struct model_settings *s = find_settings(pl->spec, name, pl->model);
+    const struct model_settings *s = alter_configs_find_settings(pl->spec, name, pl->model);
     if (has_pattern(pl->spec) && s != NULL && s->error != NULL) {
         action_leave_out(pl->plan, name, -1, "%s", s->error);
         return NULL;
@@ -485,44 +340,12 @@ static void add_undo_row(struct planner *pl, const struct action_row *original)
         return;
     }
     const struct model_settings *s = require_settings(pl, t);
-    if (s != NULL && undo_restores_text(pl->plan, original,
-                                        own_value(pl->spec, find_setting(pl->spec, s, key)))) {
+    if (s != NULL &&
+        undo_restores_text(
+            pl->plan, original,
+            alter_configs_own_value(pl->spec, config_lookup_find(resource_of(pl->spec), s, key)))) {
         add_setting(pl, t, s, (struct config_change){key, original->from_text});
     }
-}
-
-/* Computes the change of cordoned.log.dirs that cordons or uncordons the spec's directory. */
-static bool derive_cordon(struct config_change *change, struct arena *arena,
-                          const struct action_spec *spec, const struct model_broker *b,
-                          const struct model_settings *s, struct err_text *text)
-{
-    static const char key[] = "cordoned.log.dirs";
-    const struct config_spec *c = spec->data;
-    const struct model_setting *now = model_find_setting(s, key);
-    bool all = strcmp(c->directory, "*") == 0;
-    if (now == NULL) {
-        return ERR_FAIL(text, false,
-                        "broker %d does not support %s, which Kafka added in version 4.3",
-                        (int)b->id, key);
-    }
-    if (!all && action_find_dir(b, c->directory, text) == NULL) {
-        return false;
-    }
-    /* The setting is consulted too, because an offline directory is never flagged as cordoned. */
-    const char *current = arena_printf(arena, ",%s,", text_or(now->value, ""));
-    const char *list = all && c->cordons ? "*" : "";
-    for (int i = 0; !all && i < b->dir_count; i++) {
-        const struct model_dir *d = &b->dirs[i];
-        bool listed = d->cordoned || strcmp(current, ",*,") == 0 ||
-                      strstr(current, arena_printf(arena, ",%s,", d->path)) != NULL;
-        if (strcmp(d->path, c->directory) == 0 ? c->cordons : listed) {
-            list = arena_printf(arena, "%s%s%s", list, list[0] == '\0' ? "" : ",", d->path);
-        }
-    }
-    const char *in_file = own_value(spec, now) != NULL ? now->fallback : now->value;
-    bool deletes = list[0] == '\0' && (in_file == NULL || in_file[0] == '\0');
-    *change = (struct config_change){key, deletes ? NULL : list};
-    return true;
 }
 
 /* Returns the name that confirms the change, and completes the title. Returns NULL, with an error
@@ -551,40 +374,12 @@ static const char *name_resource(struct planner *pl, int *count, struct err_text
                        : is_cluster_wide(spec)
                            ? "cluster"
                            : arena_printf(&pl->plan->arena, "%d", (int)spec->broker);
-    text_add(pl->plan->title, "%s of %s %s",
-             resource_of(spec) == CONFIG_RESOURCE_LOGGERS ? "Set log levels" : "Alter configs",
-             has_pattern(spec)                                   ? "the topics that match"
-             : spec->topic[0] != '\0'                            ? "topic"
-             : resource_of(spec) == CONFIG_RESOURCE_SUBSCRIPTION ? "subscription"
-             : spec->group[0] != '\0'                            ? "group"
-             : is_cluster_wide(spec)                             ? "the"
-                                                                 : "broker",
+    text_add(pl->plan->title, "%s %s",
+             has_pattern(spec)       ? "Alter configs of the topics that match"
+             : is_cluster_wide(spec) ? "Alter configs of the"
+                                     : subject_of(spec)->title,
              TEXT_SAFE(name));
     return name;
-}
-
-/* The value is not refused, because the console's own clock may be the wrong one. */
-static void plan_confirmed_time(struct action_plan *plan)
-{
-    enum { TOLERANCE_MS = 60000 };
-    const struct action_row *row =
-        ARRAY_FIND(one, plan->rows, plan->row_count, str_equal(one->topic, CONFIRMED_TIME));
-    int64_t time_ms = row != NULL ? config_value_number(row->to_text) : -1;
-    if (time_ms <= 0) {
-        return;
-    }
-    plan->needs_verification = true;
-    plan->irreversible = "a node keeps a time that it has accepted";
-    int64_t ahead_ms = time_ms - clock_ms();
-    if (llabs(ahead_ms) > TOLERANCE_MS) {
-        PLAN_NOTE(plan,
-                  "This time is %s %s the console's clock, so it probably confirms nothing; "
-                  "use $(date +%%s000).",
-                  text_age(llabs(ahead_ms), TEXT_BUFFER), ahead_ms < 0 ? "behind" : "ahead of");
-    }
-    PLAN_NOTE(plan,
-              "Each node whose clock is within a minute of this time deletes what has expired. "
-              "It has no effect on any other node.");
 }
 
 /* barnabasd gives a topic with three replicas a minimum of 2, unless the cluster has a value. */
@@ -619,13 +414,10 @@ static void add_warnings(const struct planner *pl, const char *name)
     if (pl->barnabasd_config != NULL) {
         PLAN_NOTE(plan, "Only barnabasd has %s; Apache Kafka brokers ignore it.",
                   pl->barnabasd_config);
-        plan_confirmed_time(plan);
+        confirmed_time_review(plan);
     }
     if (pl->removes_unlisted) {
         text_format(plan->confirm_name, "%s", name);
-    }
-    if (resource_of(pl->spec) == CONFIG_RESOURCE_LOGGERS) {
-        text_add(plan->notice, "The levels last until the broker restarts.");
     }
     warn_default_min_isr(pl);
     for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
@@ -672,9 +464,9 @@ static void add_resources(struct planner *pl)
     }
 }
 
-static bool plan_changes(struct action_plan *plan, const struct action_spec *spec,
-                         const struct config_list *list, const struct model *m,
-                         struct err_text *text)
+bool alter_configs_plan_changes(struct action_plan *plan, const struct action_spec *spec,
+                                const struct config_list *list, const struct model *m,
+                                struct err_text *text)
 {
     struct planner pl = {plan, spec, m, .changes = list};
     int count = 0;
@@ -703,8 +495,15 @@ static bool plan_changes(struct action_plan *plan, const struct action_spec *spe
     return true;
 }
 
-static bool config_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                         char why[TEXT_MAX])
+bool alter_configs_plan(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, struct err_text *text)
+{
+    const struct config_spec *c = spec->data;
+    return alter_configs_plan_changes(plan, spec, &c->changes, m, text);
+}
+
+bool alter_configs_is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                            char why[TEXT_MAX])
 {
     bool is_topic = resource_of(spec) == CONFIG_RESOURCE_TOPIC;
     bool is_fresh = action_cluster_fresh(spec, m, since_ms, why);
@@ -716,7 +515,7 @@ static bool config_fresh(const struct action_spec *spec, const struct model *m, 
         }
         const char *group = has_marked_groups(spec) ? marked_resource(&arena, spec, i) : NULL;
         const struct model_settings *s =
-            find_settings(spec, is_topic ? m->topics[i].name : group, m);
+            alter_configs_find_settings(spec, is_topic ? m->topics[i].name : group, m);
         bool has_failed = s != NULL && s->error != NULL;
         if (has_failed && !has_pattern(spec)) {
             text_add(why, "%s", s->error);
@@ -748,34 +547,13 @@ static void add_value(char out[TEXT_MAX], const char *key, const char *value, co
     add_readable_value(out, key, text_or(value, ""));
 }
 
-static void format_row(const struct action_row *r, char out[TEXT_MAX])
+void alter_configs_format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     const struct config_row *data = r->data;
     add_value(out, data->change.key, r->from_text, data->inherited_before);
     text_add(out, " -> ");
     add_value(out, data->change.key, r->to_text, data->inherited_after);
     text_add(out, "%s%s", r->skip_reason == NULL ? "" : ": ", text_or(r->skip_reason, ""));
-}
-
-bool alter_configs_find_default(struct arena *arena, const struct model_settings *broker,
-                                const char *key, struct model_setting *out)
-{
-    static const struct action_spec cluster = {.broker = MODEL_NO_BROKER};
-    const struct model_setting *now = find_setting(&cluster, broker, key);
-    if (now == NULL) {
-        return false;
-    }
-    *out = *now;
-    out->name = key;
-    out->set = now->cluster_value != NULL;
-    out->fallback =
-        arena_strdup_or_null(arena, value_in_force(broker, key, now->fallback, TEXT_BUFFER));
-    if (str_equal(now->source, "broker")) { /* Its own override hides the shared values. */
-        out->value = text_or(now->cluster_value, out->fallback);
-        out->fallback = out->source = NULL;
-    }
-    out->value = arena_strdup_or_null(arena, value_in_force(broker, key, out->value, TEXT_BUFFER));
-    return true;
 }
 
 struct action_row *alter_configs_add_row(struct action_plan *plan, const struct model_topic *t,
@@ -793,19 +571,20 @@ struct action_row *alter_configs_add_row(struct action_plan *plan, const struct 
                 .new_value = text_or(change.value, now->fallback),
                 .removes_override = change.value == NULL);
     add_inherited_values(plan, row, data, now);
-    format_row(row, out);
+    alter_configs_format_row(row, out);
     return row;
 }
 
-static bool verify_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
+bool alter_configs_verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct config_row *data = row->data;
-        const struct model_settings *s = find_settings(&a->spec, data->resource, m);
+        const struct model_settings *s = alter_configs_find_settings(&a->spec, data->resource, m);
         const char *value =
-            s == NULL ? NULL : own_value(&a->spec, model_find_setting(s, data->change.key));
+            s == NULL ? NULL
+                      : alter_configs_own_value(&a->spec, model_find_setting(s, data->change.key));
         if (!has_pattern(&a->spec)) {
             text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
                      TEXT_SAFE(text_or(value, "not set")));
@@ -817,75 +596,6 @@ static bool verify_config(const struct action *a, const struct model *m, char no
                  text_plural(a->plan.row_count));
     }
     return matching == a->plan.row_count;
-}
-
-/* Returns a node that doubts its time, or MODEL_NO_BROKER. Considers only `target`, unless that is
- * MODEL_NO_BROKER. */
-static int32_t find_unconfirmed_node(const struct model *m, int32_t target)
-{
-    FOR_EACH(report, m->reports, m->report_count) {
-        if ((target == MODEL_NO_BROKER || target == report->node) &&
-            (str_equal(report->key, node_condition_rules[NODE_CLOCK_LEAP].key) ||
-             str_equal(report->key, node_condition_rules[NODE_EXPIRY_DELAYED].key))) {
-            return report->node;
-        }
-    }
-    FOR_EACH(b, m->brokers, m->broker_count) {
-        const struct broker_status *status = broker_status_of(b);
-        FOR_EACH(id, status->doubted_clocks, b->alive ? status->doubted_clock_count : 0) {
-            if (target == MODEL_NO_BROKER || target == *id) {
-                return *id;
-            }
-        }
-    }
-    return MODEL_NO_BROKER;
-}
-
-/* Only a confirmed time needs verification, because the cluster also stores one that it ignores. */
-static enum batch_step await_confirmed_time(struct action *a, const struct model *m,
-                                            UNUSED char why[TEXT_MAX])
-{
-    enum { TIMEOUT_MS = 15000 }; /* A node updates its conditions every five seconds. */
-    int32_t node = find_unconfirmed_node(m, a->spec.broker);
-    batch_mark_rows(a, ACTION_ROW_DONE);
-    if (node != MODEL_NO_BROKER) {
-        if (m->taken_ms - a->response_ms < TIMEOUT_MS) {
-            return BATCH_STEP_WAIT;
-        }
-        action_leave_out(&a->plan, TEXT_FORMAT("node %d", (int)node), -1,
-                         "it has not accepted the time; compare its clock with this value, and run "
-                         "`barnabas cluster check` for the other nodes");
-    }
-    return BATCH_STEP_END;
-}
-
-/* `cordon` and `uncordon` are config changes whose value depends on the broker's directories. */
-static bool plan_config_or_cordon(struct action_plan *plan, const struct action_spec *spec,
-                                  const struct model *m, struct err_text *text)
-{
-    const struct model_broker *b = model_find_broker(m, spec->broker);
-    const struct model_settings *s = find_settings(spec, NULL, m);
-    const struct config_spec *c = spec->data;
-    struct config_change change;
-    if (c->directory == NULL || b == NULL) {
-        return plan_changes(plan, spec, &c->changes, m, text);
-    }
-    /* The drain's cordons would be copied into the config, and an uncordon would have no effect. */
-    if (model_find_goal(m, HEALING_DRAIN, b->id) != NULL && model_stores_intents(m) &&
-        !(c->cordons && strcmp(c->directory, "*") == 0)) {
-        return ERR_FAIL(
-            text, false,
-            "a drain cordons all directories of broker %d; end it with `barnabas healing "
-            "cancel drain %d`",
-            (int)b->id, (int)b->id);
-    }
-    bool valid =
-        action_awaits_dirs(plan, m, b) ||
-        ((s == NULL || s->read_ms == 0 || derive_cordon(&change, &plan->arena, spec, b, s, text)) &&
-         plan_changes(plan, spec, &(struct config_list){&change, 1}, m, text));
-    text_format(plan->title, "%s %s on broker %d", c->cordons ? "Cordon" : "Uncordon",
-                TEXT_SAFE(c->directory), (int)b->id);
-    return valid;
 }
 
 static const char *name_of(const struct action_row *row)
@@ -923,9 +633,8 @@ static struct resource_rows collect_resource(const struct action *a, int first, 
     return r;
 }
 
-static void kafka_command(const struct action *a, struct bytes *out)
+void alter_configs_kafka_command(const struct action *a, struct bytes *out)
 {
-    enum config_resource type = resource_of(&a->spec);
     LOCAL_ARENA(scratch);
     for (struct resource_rows r = {0}; r.end < a->plan.row_count;) {
         r = collect_resource(a, r.end, &scratch);
@@ -933,12 +642,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
             continue;
         }
         kafka_command_begin(out, a, "kafka-configs.sh");
-        kafka_command_option(out, "--alter --entity-type",
-                             type == CONFIG_RESOURCE_TOPIC          ? "topics"
-                             : type == CONFIG_RESOURCE_GROUP        ? "groups"
-                             : type == CONFIG_RESOURCE_SUBSCRIPTION ? "client-metrics"
-                             : type == CONFIG_RESOURCE_LOGGERS      ? "broker-loggers"
-                                                                    : "brokers");
+        kafka_command_option(out, "--alter --entity-type", subject_of(&a->spec)->entity_type);
         if (is_cluster_wide(&a->spec)) {
             bytes_printf(out, " --entity-default");
         } else {
@@ -952,7 +656,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
     }
 }
 
-static void send_request(struct admin_request *r, const struct action *a)
+void alter_configs_send(struct admin_request *r, const struct action *a)
 {
     struct resource_change *resources =
         arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *resources);
@@ -971,7 +675,7 @@ static void send_request(struct admin_request *r, const struct action *a)
 }
 
 /* The changes of one resource succeed or fail together. */
-static void read_response(struct admin_request *r, const void *body)
+void alter_configs_read_response(struct admin_request *r, const void *body)
 {
     const struct incremental_alter_configs_response *response = body;
     int32_t requested = *(const int32_t *)r->data;
@@ -991,31 +695,19 @@ static void read_response(struct admin_request *r, const void *body)
     }
 }
 
-#define SHARED_OPERATIONS                                                                          \
-    .data_size = sizeof(struct config_spec), .reads.poll_scope = poll_scope,                       \
-    .reads.is_fresh = config_fresh, .plan = plan_config_or_cordon, .preview.row = format_row,      \
-    .preview.kafka_command = kafka_command, .send = send_request, .read_response = read_response,  \
-    .can_validate = true, .verify = verify_config, .outcome.state_label = "settings",              \
-    .outcome.failed = "Config change failed", .outcome.api = "IncrementalAlterConfigs",            \
-    .replay.lasting_effect = "the effects of the settings while they applied",                     \
-    .replay.undo = action_replan, .replay.checks_topic_ids = true
-
 const struct action_ops action_alter_configs = {
-    .name = "config", .advance = await_confirmed_time, SHARED_OPERATIONS};
-const struct action_ops action_log_levels = {
-    .name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
-/* The subscription's name is in spec->group, which the change journal keeps. */
-const struct action_ops action_subscription_config = {.name = "subscription-config",
-                                                      .arguments = {action_spec_set_group},
-                                                      .parse = parse_changes,
-                                                      SHARED_OPERATIONS};
-
+    .name = "config",
+    .data_size = sizeof(struct config_spec),
+    .reads.poll_scope = alter_configs_poll_scope,
+    .plan = alter_configs_plan,
+    .advance = confirmed_time_await,
+    .replay.undo = action_replan,
+    ALTER_CONFIGS_OPS,
+};
 const struct action_ops action_group_config = {.arguments = {action_spec_set_group},
-                                               .parse = parse_changes};
-const struct action_ops action_cluster_config = {.parse = parse_changes};
+                                               .parse = alter_configs_parse};
+const struct action_ops action_cluster_config = {.parse = alter_configs_parse};
 const struct action_ops action_broker_config = {.arguments = {action_spec_set_broker},
-                                                .parse = parse_changes};
+                                                .parse = alter_configs_parse};
 const struct action_ops action_topic_config = {.arguments = {action_spec_set_topic},
-                                               .parse = parse_changes};
-const struct action_ops action_cordon = {.parse = parse_cordon};
-const struct action_ops action_uncordon = {.parse = parse_cordon};
+                                               .parse = alter_configs_parse};
