@@ -3,18 +3,24 @@
 
 #include "console/core/engine/action_ops.h"
 
-/* alter_security.c */
+/* acls.c */
+extern const struct action_ops action_acl_allow;
+extern const struct action_ops action_acl_deny;
+extern const struct action_ops action_acl_delete;
+
+/* policies.c */
+extern const struct action_ops action_policy_set;
+extern const struct action_ops action_policy_delete;
+
+/* quotas.c */
+extern const struct action_ops action_quota_set;
+extern const struct action_ops action_quota_delete;
+
+/* users.c */
 extern const struct action_ops action_security;
 extern const struct action_ops action_user_create;
 extern const struct action_ops action_user_set_password;
 extern const struct action_ops action_user_delete;
-extern const struct action_ops action_acl_allow;
-extern const struct action_ops action_acl_deny;
-extern const struct action_ops action_acl_delete;
-extern const struct action_ops action_quota_set;
-extern const struct action_ops action_quota_delete;
-extern const struct action_ops action_policy_set;
-extern const struct action_ops action_policy_delete;
 
 /* token_create.c */
 extern const struct action_ops action_token_create;

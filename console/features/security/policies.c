@@ -1,0 +1,93 @@
+/* Sets and deletes the rules for the topics of a prefix. The preview names their violators. */
+#include "console/core/engine/change_entry.h"
+#include "console/features/security/alter_security_internal.h"
+#include "console/features/security/kinds.h"
+#include "console/features/security/policy_preview.h"
+
+static void add_title(struct action_plan *plan, enum security_verb verb,
+                      const struct security_entry *e)
+{
+    text_add(plan->title, "%s rules for topics %s*", verb == SECURITY_SET ? "Set" : "Delete",
+             TEXT_SAFE(e->prefix));
+}
+
+static void add_value(const struct action_row *row, const char *value, char out[TEXT_MAX])
+{
+    LOCAL_ARENA(arena);
+    text_add(out, "%s",
+             value == NULL
+                 ? "not set"
+                 : TEXT_SAFE(policy_format(&arena, alter_security_entry(row)->quota, value)));
+}
+
+static void format_change(const struct action_row *row, char out[TEXT_MAX])
+{
+    add_value(row, row->from_text, out);
+    text_add(out, " -> ");
+    add_value(row, row->to_text, out);
+}
+
+static void review_policies(struct action_plan *plan, const struct model *m)
+{
+    if (m->security.policy_warning != NULL) {
+        PLAN_NOTE(plan, "Note: %s.", TEXT_SAFE(m->security.policy_warning));
+    }
+}
+
+static void query_policies(struct action_query *q, const struct action_spec *spec,
+                           const struct model *m)
+{
+    struct security_command c = {0};
+    if (spec->undo) {
+        ITEMS_RESERVE(&q->arena, c.entries, spec->entry->row_count);
+        FOR_EACH(row, spec->entry->rows, spec->entry->row_count) {
+            if (security_parse_name(&q->arena, row->topic, &c.entries.items[c.entries.count])) {
+                c.entries.items[c.entries.count++].value = row->from_text;
+            }
+        }
+    } else {
+        security_parse_command(&q->arena, ((struct security_spec *)spec->data)->command, &c,
+                               &q->error);
+    }
+    q->data = arena_alloc(&q->arena, sizeof(struct policy_preview));
+    policy_preview_query(q, m, c.entries, q->data);
+}
+
+static bool plan_policies(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m, struct err_text *text)
+{
+    const struct policy_preview *preview = spec->queried;
+    struct security_command c;
+    if (!alter_security_begin(plan, spec, &c, text)) {
+        return false;
+    }
+    bool has_entries = alter_security_has_entries(plan, spec, m);
+    if (has_entries && !preview->is_requested) {
+        PLAN_WAIT(plan, "Waiting for the list of %ss.", security_kinds[SECURITY_POLICY].noun);
+    } else if (has_entries && preview->error != NULL) {
+        text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(preview->error));
+        return true;
+    } else if (has_entries) {
+        alter_security_add_rows(plan, spec, &c, m);
+    }
+    policy_preview_show(plan, preview);
+    return true;
+}
+
+static const struct action_ops alter_policies = {
+    .reads.needs.parts = 1u << MODEL_POLICIES,
+    .reads.query = query_policies,
+    .plan = plan_policies,
+    .can_validate = true,
+    ALTER_SECURITY_OPS,
+};
+
+const struct security_planner alter_security_policies = {
+    .ops = &alter_policies,
+    .title = add_title,
+    .row = format_change,
+    .review = review_policies,
+};
+
+ALTER_SECURITY_COMMAND(policy_set, SECURITY_POLICY, "alter");
+ALTER_SECURITY_COMMAND(policy_delete, SECURITY_POLICY, "delete");
