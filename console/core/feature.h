@@ -7,6 +7,7 @@ struct action_ops;
 struct feature_facts;
 struct feature_polling;
 struct health_condition;
+struct feature_consequences;
 
 /* Each member but the name may be NULL. The header that defines a member's type describes it. */
 struct feature {
@@ -17,6 +18,7 @@ struct feature {
     const struct feature_facts *facts;         /* core/snapshot/facts.h */
     const struct feature_polling *polling;     /* core/poller/responses/polling.h */
     const struct health_condition *conditions; /* core/health/health_conditions.h */
+    const struct feature_consequences *consequences; /* core/engine/consequences.h */
 };
 
 /* Keeps the pointer to `list`, which ends with NULL. Call this once, before main(). */

@@ -6,15 +6,14 @@
 #include "console/core/engine/leader_moves.h"
 #include "console/core/engine/marked.h"
 #include "console/core/engine/record_loss.h"
+#include "console/core/feature.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/snapshot/totals.h"
 #include "console/features/connect/facts.h"
 
-enum { MAX_NAMED = 3, MAX_NAME_CELLS = 40 };
-
-/* What the survey must read besides the groups, the clients and the connectors. */
+/* What the survey must read besides the groups and the other users of topics. */
 struct survey_needs {
     unsigned parts;
     struct surveyed_topic {
@@ -31,12 +30,6 @@ struct review {
     struct record_loss loss;
     unsigned types;    /* The plan's effects, with one bit per enum effect_type. */
     unsigned stricter; /* One bit per enum retention_setting that the plan makes stricter. */
-};
-
-/* A list that names its first few items. */
-struct name_list {
-    char text[TEXT_MAX];
-    int count;
 };
 
 void consequences_declare(struct action_plan *plan, struct effect effect)
@@ -81,21 +74,8 @@ static bool has_effect(const struct review *r, enum effect_type type)
     return (r->types >> type & 1) != 0;
 }
 
-static char *shorten_name(const char *name, char out[TEXT_MAX])
-{
-    return text_fit(name, MIN(text_cells(name), MAX_NAME_CELLS), TEXT_NAME, out);
-}
-
-static void add_name(struct name_list *list, const char *name)
-{
-    if (list->count++ < MAX_NAMED) {
-        text_add(list->text, "%s%s", list->count > 1 ? ", " : "", shorten_name(name, TEXT_BUFFER));
-    }
-}
-
-/* Appends the list to `line`, and adds its length as the figure `plural`. */
-static void show_names(struct action_plan *plan, char line[TEXT_MAX], const char *plural,
-                       const struct name_list *list, bool is_complete)
+void consequences_show_names(struct action_plan *plan, char line[TEXT_MAX], const char *plural,
+                             const struct name_list *list, bool is_complete)
 {
     consequences_add_figure(plan, plural, is_complete ? list->count : MODEL_UNKNOWN);
     text_add(line, "%s", line[0] == '\0' ? "" : "; ");
@@ -104,8 +84,8 @@ static void show_names(struct action_plan *plan, char line[TEXT_MAX], const char
         return;
     }
     text_add(line, "%.*s %s", (int)strlen(plural) - (list->count == 1), plural, list->text);
-    if (list->count > MAX_NAMED) {
-        text_add(line, " and %s more", TEXT_COUNT(list->count - MAX_NAMED));
+    if (list->count > NAME_LIST_SHOWN) {
+        text_add(line, " and %s more", TEXT_COUNT(list->count - NAME_LIST_SHOWN));
     }
     text_add(line, "%s", is_complete ? "" : " and perhaps others");
 }
@@ -151,7 +131,7 @@ static void describe_unread(const struct review *r, char line[TEXT_MAX])
     bool is_known =
         knows_all_records(&r->loss) && (r->loss.records == 0 || knows_all_groups(r->model));
     if (count > 0) {
-        text_add(line, ", of which %s has not read %s", shorten_name(slowest, TEXT_BUFFER),
+        text_add(line, ", of which %s has not read %s", name_list_shorten(slowest, TEXT_BUFFER),
                  format_amount(most, TEXT_BUFFER));
     } else if (!is_known) {
         text_add(line, ", which a group may not have read");
@@ -167,22 +147,28 @@ static void describe_unread(const struct review *r, char line[TEXT_MAX])
     consequences_add_figure(r->plan, "unread_groups", is_known ? count : MODEL_UNKNOWN);
 }
 
-/* Appends "7 days to 10 minutes: " if that is the plan's only change of these settings. */
+/* Keeps "7 days to 10 minutes: " in `only` for as long as every change reads the same. Returns
+ * false once one differs. */
+static bool merge_change(const struct effect *e, char only[TEXT_MAX])
+{
+    char *change =
+        TEXT_FORMAT("%s to %s: ", config_value_describe(e->key, e->old_value, TEXT_BUFFER),
+                    config_value_describe(e->key, e->new_value, TEXT_BUFFER));
+    bool is_same = only[0] == '\0' || str_equal(only, change);
+    text_format(only, "%s", change);
+    return is_same;
+}
+
+/* Appends that text if it is the plan's only change of these settings. */
 static void describe_change(const struct review *r, unsigned settings, char line[TEXT_MAX])
 {
     char only[TEXT_MAX] = "";
     for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
-        if (e->type != EFFECT_CHANGES_SETTING ||
-            (settings >> record_loss_classify(e->key, e->old_value, e->new_value) & 1) == 0) {
-            continue;
-        }
-        char *change =
-            TEXT_FORMAT("%s to %s: ", config_value_describe(e->key, e->old_value, TEXT_BUFFER),
-                        config_value_describe(e->key, e->new_value, TEXT_BUFFER));
-        if (only[0] != '\0' && !str_equal(only, change)) {
+        if (e->type == EFFECT_CHANGES_SETTING &&
+            (settings >> record_loss_classify(e->key, e->old_value, e->new_value) & 1) != 0 &&
+            !merge_change(e, only)) {
             return;
         }
-        text_format(only, "%s", change);
     }
     text_add(line, "%s", only);
 }
@@ -235,21 +221,40 @@ static void describe_bytes(const struct review *r)
     text_add(line, "%s", has_effect(r, EFFECT_REMOVES_TOPIC) ? "" : ", freed in whole segments");
 }
 
-static void describe_recovery(const struct review *r)
+static void describe_lost_copy(const struct review *r, const struct copy_setting *setting,
+                               char line[TEXT_MAX])
 {
-    static const char *const losses[] = {
-        [RETENTION_HOLD_MS] = "a deleted topic is erased sooner",
-        [RETENTION_BACKUP_MS] = "older restore points are erased once the former time has passed",
-        [RETENTION_BACKUP] = "backups end, and unless a topic is tiered, its backup is erased"};
-    char *line = NULL;
-    for (int id = RETENTION_HOLD_MS; id <= RETENTION_BACKUP; id++) {
-        if ((r->stricter >> id & 1) != 0) {
-            line = line != NULL ? line : consequences_add_line(r->plan, "recovery");
-            text_add(line, "%s", line[0] == '\0' ? "" : "; ");
-            describe_change(r, id == RETENTION_BACKUP ? 0 : 1u << id, line);
-            text_add(line, "%s", losses[id]);
+    char only[TEXT_MAX] = "";
+    bool shows_values = setting->ends_copy == NULL;
+    for (const struct effect *e = r->plan->effects; e != NULL; e = e->next) {
+        if (record_loss_ends_copy(setting, e, r->plan->effects)) {
+            shows_values &= merge_change(e, only);
         }
     }
+    if (only[0] != '\0') {
+        text_add(line, "%s%s%s", line[0] == '\0' ? "" : "; ", shows_values ? only : "",
+                 setting->loss);
+    }
+}
+
+/* Returns true if the plan leaves fewer ways to recover records. */
+static bool describe_recovery(const struct review *r)
+{
+    char line[TEXT_MAX] = "";
+    if ((r->stricter >> RETENTION_HOLD_MS & 1) != 0) {
+        describe_change(r, 1u << RETENTION_HOLD_MS, line);
+        text_add(line, "a deleted topic is erased sooner");
+    }
+    FEATURES_EACH(feature, consequences) {
+        for (auto setting = feature->copy_settings; setting != NULL && setting->key != NULL;
+             setting++) {
+            describe_lost_copy(r, setting, line);
+        }
+    }
+    if (line[0] != '\0') {
+        text_add(consequences_add_line(r->plan, "recovery"), "%s", line);
+    }
+    return line[0] != '\0';
 }
 
 DEFINE_ORDER(by_topic, const struct set_aside_entry *, strcmp((*a)->topic, (*b)->topic),
@@ -278,11 +283,11 @@ static void describe_expired_holds(const struct review *r, int64_t hold_ms)
     struct name_list topics = {0};
     for (int i = 0; i < count; i++) {
         if (i == 0 || by_topic(&expired[i - 1], &expired[i]) != 0) {
-            add_name(&topics, expired[i]->topic);
+            name_list_add(&topics, expired[i]->topic);
         }
     }
-    show_names(r->plan, consequences_add_line(r->plan, "purges"), "topics", &topics,
-               is_complete && !model_may_hide_names(&m->security));
+    consequences_show_names(r->plan, consequences_add_line(r->plan, "purges"), "topics", &topics,
+                            is_complete && !model_may_hide_names(&m->security));
 }
 
 /* Only the cluster's hold time applies to the topics that are held already, and only if it has a
@@ -382,7 +387,21 @@ static bool affects_topic(const struct review *r, const char *name)
 
 static void add_client(struct name_list *list, const struct model_client *c)
 {
-    add_name(list, TEXT_FORMAT("%s at %s", client_label(c->client_id, TEXT_BUFFER), c->host));
+    name_list_add(list, TEXT_FORMAT("%s at %s", client_label(c->client_id, TEXT_BUFFER), c->host));
+}
+
+static void describe_uses(const struct review *r, const struct topic_uses *uses,
+                          char line[TEXT_MAX])
+{
+    struct name_list users = {0};
+    const char *last = NULL;
+    FOR_EACH_ITEM(use, *uses) {
+        if (use->user != last && affects_topic(r, use->topic)) {
+            name_list_add(&users, use->user);
+            last = use->user;
+        }
+    }
+    consequences_show_names(r->plan, line, uses->plural, &users, uses->is_complete);
 }
 
 static void describe_users(const struct review *r)
@@ -390,7 +409,6 @@ static void describe_users(const struct review *r)
     const struct model *m = r->model;
     struct name_list producers = {0};
     struct name_list groups = {0};
-    struct name_list connectors = {0};
     FOR_EACH(c, clients_of(m)->items, clients_of(m)->count) {
         if (c->kind == CLIENT_APPLICATION && c->connections > 0 &&
             ARRAY_ANY(p, c->partitions, c->partition_count,
@@ -400,19 +418,18 @@ static void describe_users(const struct review *r)
     }
     FOR_EACH(g, m->groups, m->group_count) {
         if (record_loss_count_unread(&r->loss, m, g) != MODEL_NONE) {
-            add_name(&groups, g->group);
-        }
-    }
-    FOR_EACH_CONNECTOR(c, m) {
-        if (ARRAY_ANY(t, c->topics, c->topic_count, affects_topic(r, t->name))) {
-            add_name(&connectors, c->id);
+            name_list_add(&groups, g->group);
         }
     }
     char *line = consequences_add_line(r->plan, "used by");
-    show_names(r->plan, line, "producers", &producers, knows_all_clients(m));
-    show_names(r->plan, line, "groups", &groups, knows_all_groups(m));
-    if (connect_of(m)->cluster_count > 0) {
-        show_names(r->plan, line, "connectors", &connectors, m->parts[MODEL_CONNECT].error == NULL);
+    consequences_show_names(r->plan, line, "producers", &producers, knows_all_clients(m));
+    consequences_show_names(r->plan, line, "groups", &groups, knows_all_groups(m));
+    LOCAL_ARENA(arena);
+    FEATURES_EACH(feature, consequences) {
+        struct topic_uses uses;
+        if (feature->list_topic_uses != NULL && feature->list_topic_uses(m, &arena, &uses)) {
+            describe_uses(r, &uses, line);
+        }
     }
 }
 
@@ -427,7 +444,7 @@ static void add_topic_user(struct topic_users *all, const struct model *m, const
     const struct model_topic *t = model_find_topic(m, topic);
     if (t != NULL && all[t - m->topics].last != user) {
         all[t - m->topics].last = user;
-        add_name(&all[t - m->topics].names, TEXT_FORMAT("%s %s", type, name));
+        name_list_add(&all[t - m->topics].names, TEXT_FORMAT("%s %s", type, name));
     }
 }
 
@@ -435,9 +452,13 @@ static void add_topic_user(struct topic_users *all, const struct model *m, const
 static struct topic_users *list_topic_users(const struct model *m)
 {
     struct topic_users *all = mem_zalloc(((size_t)m->topic_count + 1) * sizeof *all);
-    FOR_EACH_CONNECTOR(c, m) {
-        FOR_EACH(t, c->topics, c->topic_count) {
-            add_topic_user(all, m, t->name, c, "connector", c->id);
+    LOCAL_ARENA(arena);
+    FEATURES_EACH(feature, consequences) {
+        struct topic_uses uses;
+        if (feature->list_topic_uses != NULL && feature->list_topic_uses(m, &arena, &uses)) {
+            FOR_EACH_ITEM(use, uses) {
+                add_topic_user(all, m, use->topic, use->user, uses.noun, use->user);
+            }
         }
     }
     FOR_EACH(c, clients_of(m)->items, clients_of(m)->count) {
@@ -476,7 +497,7 @@ static void describe_rows(struct action_plan *plan, const struct model *m)
             arena_printf(&plan->arena, "%s record%s; %s%s",
                          records < 0 ? "an unknown number of" : format_amount(records, TEXT_BUFFER),
                          text_plural(records), names->count > 0 ? names->text : "no known user",
-                         names->count > MAX_NAMED ? " and others" : "");
+                         names->count > NAME_LIST_SHOWN ? " and others" : "");
     }
 }
 
@@ -518,25 +539,8 @@ static void describe_connections(const struct review *r)
             is_complete = false;
         }
     }
-    show_names(r->plan, consequences_add_line(r->plan, "connected"), "clients", &clients,
-               is_complete);
-}
-
-static void describe_connector(const struct review *r, const char *id)
-{
-    const struct model_connector *c = connector_find(r->model, id);
-    struct name_list topics = {0};
-    for (int i = 0; c != NULL && i < c->topic_count; i++) {
-        add_name(&topics, c->topics[i].name);
-    }
-    char *line = consequences_add_line(r->plan, "uses");
-    show_names(r->plan, line, "topics", &topics, c != NULL && c->has_topics);
-    const struct model_group *g =
-        c == NULL || c->group == NULL ? NULL : model_find_group(r->model, c->group);
-    if (g != NULL && model_known(model_group_lag(g))) {
-        text_add(line, "; it has not read %s records", TEXT_COUNT(model_group_lag(g)));
-        consequences_add_figure(r->plan, "unread_records", model_group_lag(g));
-    }
+    consequences_show_names(r->plan, consequences_add_line(r->plan, "connected"), "clients",
+                            &clients, is_complete);
 }
 
 static void request_survey(const struct review *r, struct survey_needs *needs)
@@ -571,7 +575,7 @@ static unsigned describe_effects(const struct review *r, const struct action_spe
         describe_bytes(r);
         parts |= 1u << MODEL_LOG_DIRS;
     }
-    describe_recovery(r);
+    bool loses_copies = describe_recovery(r);
     parts |= describe_hold_limit(r);
     if (has_effect(r, EFFECT_ERASES_COPY) || has_effect(r, EFFECT_ERASES_HELD_TOPIC)) {
         describe_erasure(r);
@@ -588,11 +592,10 @@ static unsigned describe_effects(const struct review *r, const struct action_spe
         describe_connections(r);
         parts |= 1u << MODEL_MEMBERS; /* The clients are reported with the members. */
     }
-    if (r->plan->effects->type == EFFECT_USES_CONNECTOR) {
-        describe_connector(r, r->plan->effects->name);
+    if (has_effect(r, EFFECT_NEEDS_SURVEY)) {
         parts |= users | 1u << MODEL_CONNECT;
     }
-    bool shortens_retention = (r->stricter & ((1u << RETENTION_LOCAL_MS) - 1)) != 0;
+    bool shortens_retention = loses_copies || (r->stricter & ((1u << RETENTION_HOLD_MS) - 1)) != 0;
     if (loses_records || shortens_retention) {
         consequences_require_confirmation(r->plan, spec);
     }
@@ -601,22 +604,6 @@ static unsigned describe_effects(const struct review *r, const struct action_spe
         r->plan->undo_limit = "for the setting, but deleted data does not return";
     }
     return parts;
-}
-
-/* Such a plan overrides the controller's protection of a backup that the console may not see. */
-static bool permits_erasing_backup(const struct action_plan *plan)
-{
-    bool leaves_no_target = false;
-    bool permits_erasure = false;
-    for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
-        if (e->type == EFFECT_CHANGES_SETTING) {
-            leaves_no_target |=
-                record_loss_classify(e->key, NULL, e->new_value) == RETENTION_BACKUP;
-            permits_erasure |= str_equal(e->key, "remote.log.delete.on.disable") &&
-                               config_value_equal(e->new_value, "true");
-        }
-    }
-    return leaves_no_target && permits_erasure;
 }
 
 static void review_effects(struct action_plan *plan, const struct action *a, const struct model *m)
@@ -631,7 +618,6 @@ static void review_effects(struct action_plan *plan, const struct action *a, con
         }
     }
     r.stricter &= ~(1u << RETENTION_SETTINGS);
-    r.stricter |= permits_erasing_backup(plan) ? 1u << RETENTION_BACKUP : 0;
     struct survey_needs needs = {.parts = describe_effects(&r, &a->spec)};
     if (needs.parts != 0 && m->survey_id != a->survey_id) {
         request_survey(&r, &needs);

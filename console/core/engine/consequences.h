@@ -6,14 +6,16 @@
  * asks for a typed confirmation if records may go. That does not depend on the counts, which may be
  * unknown, and which producers change at any time.
  *
- * The counts come from a survey: one poll that also reads every group, the clients, the connectors
- * and the affected partitions. A shell command waits for it, and a dialog updates its lines.
+ * The counts come from a survey: one poll that also reads every group, the clients, the other users
+ * of topics and the affected partitions. A shell command waits for it, and a dialog updates its
+ * lines.
  *
  * Its lines and figures change with the traffic, so they are not compared when the plan is checked
  * again. The need for a confirmation is. */
 #pragma once
 
 #include "console/core/engine/action.h"
+#include "console/core/engine/name_list.h"
 
 enum effect_type {
     EFFECT_REMOVES_BROKER,
@@ -32,8 +34,9 @@ enum effect_type {
     EFFECT_ERASES_COPY,
     EFFECT_ERASES_HELD_TOPIC, /* topic_id */
     EFFECT_USES_TOPIC,        /* topic */
-    EFFECT_USES_CONNECTOR,    /* name: the connector's id */
-    EFFECT_USES_PRINCIPAL     /* name, as in "User:alice" or "Group:sre" */
+    /* The kind writes a line itself, from the survey's groups and users of topics. */
+    EFFECT_NEEDS_SURVEY,
+    EFFECT_USES_PRINCIPAL /* name, as in "User:alice" or "Group:sre" */
 };
 
 /* Each type uses the members that its comment names. */
@@ -56,6 +59,38 @@ struct effect {
     struct effect *next;
 };
 
+/* A config of topics, and its default, by which the brokers keep a copy of records outside the log.
+ */
+struct copy_setting {
+    const char *key;
+    const char *loss; /* What a stricter value means, as in "older restore points are erased". */
+    /* Returns true if a change with these values, which are NULL if unknown, loses the copy.
+     * `effects` are all those of the plan, or NULL. Default: the value is a period that gets
+     * shorter, and the preview shows both values. */
+    bool (*ends_copy)(const char *from, const char *to, const struct effect *effects);
+};
+
+struct topic_use {
+    const char *user;
+    const char *topic;
+};
+
+/* The topics that the objects of one feature read or write. Those of one object are adjacent. */
+struct topic_uses {
+    const char *noun; /* Such as "connector". */
+    const char *plural;
+    struct topic_use *items;
+    int count;
+    bool is_complete;
+};
+
+/* What a feature adds to the consequences of every kind's plan. Each member may be NULL. */
+struct feature_consequences {
+    const struct copy_setting *copy_settings; /* The last one has no key. */
+    /* Fills in `out`, with its items in `arena`. Returns false if there can be no such objects. */
+    bool (*list_topic_uses)(const struct model *m, struct arena *arena, struct topic_uses *out);
+};
+
 /* Adds an effect to plan->effects. Copies it and its strings to the plan's arena. */
 void consequences_declare(struct action_plan *plan, struct effect effect);
 #define PLAN_EFFECT(plan, ...) consequences_declare(plan, (struct effect){.type = __VA_ARGS__})
@@ -64,6 +99,9 @@ void consequences_declare(struct action_plan *plan, struct effect effect);
 char *consequences_add_line(struct action_plan *plan, const char *label);
 /* Adds a number to the JSON output, which shows an unknown value as null. */
 void consequences_add_figure(struct action_plan *plan, const char *name, int64_t value);
+/* Appends the list to `line`, and adds its length as the figure `plural`. */
+void consequences_show_names(struct action_plan *plan, char line[TEXT_MAX], const char *plural,
+                             const struct name_list *list, bool is_complete);
 /* Makes the operator type the name of the spec's topic, group or broker, or else "cluster", unless
  * the kind has chosen a name. */
 void consequences_require_confirmation(struct action_plan *plan, const struct action_spec *spec);

@@ -2,6 +2,7 @@
 
 #include "console/base/config_value.h"
 #include "console/core/engine/consequences.h"
+#include "console/core/feature.h"
 #include "console/core/snapshot/storage/tiering.h"
 
 static const char *const setting_names[RETENTION_SETTINGS] = {
@@ -11,20 +12,39 @@ static const char *const setting_names[RETENTION_SETTINGS] = {
     [RETENTION_COMPACTION_LAG] = "min.compaction.lag.ms",
     [RETENTION_TIERING] = "remote.storage.enable",
     [RETENTION_HOLD_MS] = "deleted.topic.retention.ms",
-    [RETENTION_BACKUP_MS] = "remote.backup.history.ms",
-    [RETENTION_BACKUP] = "remote.backup.target.ms",
     [RETENTION_LOCAL_MS] = "local.retention.ms",
     [RETENTION_LOCAL_BYTES] = "local.retention.bytes"};
 
-static enum retention_setting find_retention_setting(const char *key)
+/* Returns the topic config of which a broker config is the default, or else `key`. */
+static const char *to_topic_config(const char *key)
 {
     key += starts_with(key, "log.") ? strlen("log.") : 0;
-    key += starts_with(key, "cleaner.") ? strlen("cleaner.") : 0;
-    if (str_equal(key, "retention.hours") || str_equal(key, "retention.minutes")) {
+    return key + (starts_with(key, "cleaner.") ? strlen("cleaner.") : 0);
+}
+
+static const struct copy_setting *find_copy_setting(const char *key)
+{
+    FEATURES_EACH(feature, consequences) {
+        for (auto setting = feature->copy_settings; setting != NULL && setting->key != NULL;
+             setting++) {
+            if (str_equal(setting->key, to_topic_config(key))) {
+                return setting;
+            }
+        }
+    }
+    return NULL;
+}
+
+static enum retention_setting find_retention_setting(const char *key)
+{
+    const char *name = to_topic_config(key);
+    if (str_equal(name, "retention.hours") || str_equal(name, "retention.minutes")) {
         return RETENTION_MS;
     }
-    int found = FIND_INDEX(i, RETENTION_SETTINGS, str_equal(key, setting_names[i]));
-    return found < 0 ? RETENTION_SETTINGS : (enum retention_setting)found;
+    int found = FIND_INDEX(i, RETENTION_SETTINGS, str_equal(name, setting_names[i]));
+    return found >= 0                       ? (enum retention_setting)found
+           : find_copy_setting(key) != NULL ? RETENTION_COPY
+                                            : RETENTION_SETTINGS;
 }
 
 /* Returns INT64_MAX for a negative value, which sets no limit. */
@@ -47,10 +67,21 @@ enum retention_setting record_loss_classify(const char *key, const char *from, c
         is_stricter = adds_policy(from, to, "compact") || adds_policy(from, to, "delete");
     } else if (setting == RETENTION_TIERING) {
         is_stricter = !config_value_equal(from, "false") && !config_value_equal(to, "true");
-    } else if (setting == RETENTION_BACKUP) {
-        is_stricter = !str_equal(from, "-1") && config_value_number(to) < 0;
+    } else if (setting == RETENTION_COPY && find_copy_setting(key)->ends_copy != NULL) {
+        is_stricter = find_copy_setting(key)->ends_copy(from, to, NULL);
     }
     return is_stricter ? setting : RETENTION_SETTINGS;
+}
+
+bool record_loss_ends_copy(const struct copy_setting *setting, const struct effect *e,
+                           const struct effect *effects)
+{
+    if (e->type != EFFECT_CHANGES_SETTING || find_copy_setting(e->key) != setting) {
+        return false;
+    }
+    return setting->ends_copy != NULL
+               ? setting->ends_copy(e->old_value, e->new_value, effects)
+               : record_loss_classify(e->key, e->old_value, e->new_value) == RETENTION_COPY;
 }
 
 int64_t record_loss_sum(int64_t a, int64_t b)
@@ -143,7 +174,10 @@ static struct new_retention derive_retention(const struct topic_loss *topic,
         .ends_tiering = is_stricter(topic->changes[RETENTION_TIERING])};
     r.compacts |= is_stricter(topic->changes[RETENTION_COMPACTION_LAG]) &&
                   adds_policy(NULL, value_after(topic, s, RETENTION_POLICY), "compact");
-    for (enum retention_setting id = 0; id < RETENTION_SETTINGS; id++) {
+    static const enum retention_setting limits[] = {RETENTION_MS, RETENTION_BYTES,
+                                                    RETENTION_LOCAL_MS, RETENTION_LOCAL_BYTES};
+    for (size_t i = 0; i < ARRAY_LENGTH(limits); i++) {
+        enum retention_setting id = limits[i];
         const struct effect *e = topic->changes[id];
         r.limits[id] = starts_deleting || (deletes && is_stricter(e))
                            ? parse_limit(e != NULL ? e->key : "", value_after(topic, s, id))
@@ -210,12 +244,15 @@ static void apply_settings(struct record_loss *loss, const struct model *m,
     const struct model_settings *s = model_find_settings(m, t->name, MODEL_NO_BROKER);
     int32_t broker = MODEL_NO_BROKER;
     for (int id = 0; id < RETENTION_SETTINGS && !t->internal; id++) {
-        const struct model_setting *own =
-            s == NULL ? NULL : model_find_setting(s, setting_names[id]);
-        if (defaults->changes[id] != NULL && topic->changes[id] == NULL &&
-            (own == NULL || !own->set)) {
-            topic->changes[id] = defaults->changes[id];
-            broker = defaults->changes[id]->broker;
+        const struct effect *e = defaults->changes[id];
+        if (e == NULL || topic->changes[id] != NULL) {
+            continue;
+        }
+        const char *name = text_or(setting_names[id], to_topic_config(e->key));
+        const struct model_setting *own = s == NULL ? NULL : model_find_setting(s, name);
+        if (own == NULL || !own->set) {
+            topic->changes[id] = e;
+            broker = e->broker;
         }
     }
     if (topic->removed != NULL ||
@@ -267,7 +304,8 @@ struct record_loss record_loss_compute(const struct effect *effects, const struc
         struct topic_loss *topic = t != NULL ? &loss.topics[t - m->topics] : &defaults;
         if (e->type == EFFECT_CHANGES_SETTING) {
             enum retention_setting id = find_retention_setting(e->key);
-            if (id != RETENTION_SETTINGS && (t != NULL || e->topic == NULL)) {
+            bool matters = id == RETENTION_COPY ? is_stricter(e) : id != RETENTION_SETTINGS;
+            if (matters && (t != NULL || e->topic == NULL)) {
                 topic->changes[id] = e;
                 topic->is_affected |= is_stricter(e);
             }

@@ -14,8 +14,7 @@ enum retention_setting {
     RETENTION_COMPACTION_LAG,
     RETENTION_TIERING,
     RETENTION_HOLD_MS,
-    RETENTION_BACKUP_MS,
-    RETENTION_BACKUP,
+    RETENTION_COPY, /* Any feature's struct copy_setting. */
     /* From here on, a stricter value keeps a copy of every record. */
     RETENTION_LOCAL_MS,
     RETENTION_LOCAL_BYTES,
@@ -25,6 +24,12 @@ enum retention_setting {
 /* Returns the setting that a change of a topic or broker config makes stricter, or else
  * RETENTION_SETTINGS. An unknown (NULL) value counts as the worst case. */
 enum retention_setting record_loss_classify(const char *key, const char *from, const char *to);
+
+struct copy_setting;
+/* Returns true if the change that `e` declares loses the copy that `setting` keeps. `effects` are
+ * all those of its plan. */
+bool record_loss_ends_copy(const struct copy_setting *setting, const struct effect *e,
+                           const struct effect *effects);
 
 /* The offsets [from, to). Either may be MODEL_UNKNOWN. */
 struct offset_range {

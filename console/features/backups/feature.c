@@ -1,6 +1,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
+#include "console/features/backups/backup_effects.h"
 #include "console/features/backups/backup_list.h"
 #include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
@@ -67,4 +68,5 @@ const struct feature feature_backups = {
     .facts = &backup_facts,
     .polling = &backup_polling,
     .conditions = backup_conditions,
+    .consequences = &backup_effects,
 };

@@ -5,11 +5,11 @@
 #include "console/base/natural_order.h"
 #include "console/core/engine/action_rest.h"
 #include "console/core/engine/change_entry.h"
-#include "console/core/engine/consequences.h"
 #include "console/core/engine/undo.h"
 #include "console/core/text/command.h"
 #include "console/features/connect/connect_poller.h"
 #include "console/features/connect/connector_action.h"
+#include "console/features/connect/connector_effects.h"
 #include "console/features/connect/kinds.h"
 #include "console/features/connect/responses.h"
 
@@ -382,7 +382,7 @@ static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
 }
 
 static bool plan_delete(struct action_plan *plan, const struct action_spec *spec,
-                        UNUSED const struct model *m, struct err_text *text)
+                        const struct model *m, struct err_text *text)
 {
     const struct connector *c = spec->queried;
     if (!connector_plan_begin(plan, c, "Delete", max_rows(c), text)) {
@@ -404,7 +404,7 @@ static bool plan_delete(struct action_plan *plan, const struct action_spec *spec
         text_format(plan->confirm_name, "%s", c->name);
         text_add(plan->notice, "%s", spec->undo ? " The secrets may have changed since." : "");
     }
-    PLAN_EFFECT(plan, EFFECT_USES_CONNECTOR, .name = c->id);
+    connector_effects_describe(plan, m, c->id);
     connector_plan_request(plan, c, "DELETE", "", NULL);
     return true;
 }

@@ -1,6 +1,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
+#include "console/features/connect/connector_effects.h"
 #include "console/features/connect/facts.h"
 #include "console/features/connect/kinds.h"
 
@@ -69,4 +70,5 @@ const struct feature feature_connect = {
     .facts = &connect_facts,
     .polling = &connect_polling,
     .conditions = connect_conditions,
+    .consequences = &connector_effects,
 };
