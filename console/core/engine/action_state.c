@@ -16,16 +16,17 @@ static const struct {
     unsigned by_plan;
     unsigned by_throttle;
 } transitions[] = {
-    [ACTION_CLOSED] = {TO(PREVIEW) | TO(RESUME_PROMPT)},
-    [ACTION_RESUME_PROMPT] = {0},
-    [ACTION_PREVIEW] = {TO(TYPING) | TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
-    [ACTION_TYPING] = {TO(TYPING) | TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
-    [ACTION_PASSWORD] = {TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
-    [ACTION_CHECKING] = {TO(READY) | TO(PREVIEW) | TO(OUTCOME)},
-    [ACTION_READY] = {TO(IN_FLIGHT) | TO(OUTCOME), TO(READY) | TO(VERIFYING)},
-    [ACTION_IN_FLIGHT] = {TO(VERIFYING) | TO(OUTCOME), TO(READY)},
-    [ACTION_VERIFYING] = {TO(READY) | TO(OUTCOME)},
-    [ACTION_OUTCOME] = {0, TO(READY)},
+    [ACTION_CLOSED] = {.by_plan = TO(PREVIEW) | TO(RESUME_PROMPT)},
+    [ACTION_RESUME_PROMPT] = {},
+    [ACTION_PREVIEW] = {.by_plan = TO(TYPING) | TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
+    [ACTION_TYPING] = {.by_plan = TO(TYPING) | TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
+    [ACTION_PASSWORD] = {.by_plan = TO(PASSWORD) | TO(CHECKING) | UNCONFIRMED},
+    [ACTION_CHECKING] = {.by_plan = TO(READY) | TO(PREVIEW) | TO(OUTCOME)},
+    [ACTION_READY] = {.by_plan = TO(IN_FLIGHT) | TO(OUTCOME),
+                      .by_throttle = TO(READY) | TO(VERIFYING)},
+    [ACTION_IN_FLIGHT] = {.by_plan = TO(VERIFYING) | TO(OUTCOME), .by_throttle = TO(READY)},
+    [ACTION_VERIFYING] = {.by_plan = TO(READY) | TO(OUTCOME)},
+    [ACTION_OUTCOME] = {.by_throttle = TO(READY)},
 };
 
 void action_enter(struct action *a, enum action_state next)

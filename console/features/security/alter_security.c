@@ -9,26 +9,21 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/fields.h"
-#include "console/features/security/alter_security_internal.h"
+#include "console/features/security/security_internal.h"
 
-static const struct security_planner *const planners[SECURITY_KINDS] = {
-    [SECURITY_USER] = &alter_security_users,
-    [SECURITY_ACL] = &alter_security_acls,
-    [SECURITY_QUOTA] = &alter_security_quotas,
-    [SECURITY_POLICY] = &alter_security_policies,
-};
-
-static struct security_spec *set_kind(struct action_spec *spec, enum security_kind kind)
+struct security_spec *alter_security_select(struct action_spec *spec,
+                                            const struct security_planner *planner)
 {
-    struct security_spec *s = action_spec_set_kind(spec, planners[kind]->ops);
-    s->kind = kind;
+    struct security_spec *s = action_spec_set_kind(spec, planner->ops);
+    s->planner = planner;
     return s;
 }
 
-enum err alter_security_parse(struct action_spec *spec, enum security_kind kind, const char *verb,
-                              struct err_text *text)
+enum err alter_security_parse(struct action_spec *spec, const struct security_planner *planner,
+                              const char *verb, struct err_text *text)
 {
-    struct security_spec *s = set_kind(spec, kind);
+    struct security_spec *s = alter_security_select(spec, planner);
+    enum security_kind kind = planner->kind;
     struct security_command c = {0};
     const char **words = arena_array(&spec->arena, (size_t)spec->arg_count + 2, sizeof *words);
     words[0] = security_kinds[kind].command;
@@ -38,17 +33,6 @@ enum err alter_security_parse(struct action_spec *spec, enum security_kind kind,
                  security_parse_command(&spec->arena, s->command, &c, text);
     spec->needs_password = kind == SECURITY_USER && c.verb != SECURITY_DELETE;
     return valid ? ERR_NONE : ERR_INVALID;
-}
-
-enum err alter_security_undo(struct action_spec *spec, UNUSED struct err_text *text)
-{
-    for (int kind = 0; spec->entry->row_count > 0 && kind < SECURITY_KINDS; kind++) {
-        const char *command = security_kinds[kind].command;
-        if (starts_with(spec->entry->rows[0].topic, command)) {
-            set_kind(spec, (enum security_kind)kind);
-        }
-    }
-    return ERR_NONE;
 }
 
 struct action_row *alter_security_add_row(struct action_plan *plan, const struct model *m,
@@ -150,7 +134,7 @@ bool alter_security_begin(struct action_plan *plan, const struct action_spec *sp
         return false;
     }
     const struct security_entry *e = &c->entries.items[0];
-    planners[s->kind]->title(plan, c->verb, e);
+    s->planner->title(plan, c->verb, e);
     if (c->verb == SECURITY_SET) { /* The list of users has a row for each principal. */
         plan->created =
             arena_strdup(&plan->arena, c->kind == SECURITY_USER ? e->principal : e->name);
@@ -176,17 +160,18 @@ bool alter_security_has_entries(struct action_plan *plan, const struct action_sp
 void alter_security_add_rows(struct action_plan *plan, const struct action_spec *spec,
                              struct security_command *c, const struct model *m)
 {
-    enum security_kind kind = alter_security_kind(spec);
+    const struct security_planner *planner = ((const struct security_spec *)spec->data)->planner;
     struct err_text error;
     if (!(spec->undo ? add_undo_rows(plan, spec, m, &error)
                      : add_command_rows(plan, c, m, &error))) {
         plan->row_count = plan->change_count = 0;
         text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(error.text));
     } else if (plan->change_count == 0) {
-        PLAN_NOTHING_TO_DO(plan, "the %ss are already as requested.", security_kinds[kind].noun);
+        PLAN_NOTHING_TO_DO(plan, "the %ss are already as requested.",
+                           security_kinds[planner->kind].noun);
     } else {
         plan->possible = true;
-        planners[kind]->review(plan, m);
+        planner->review(plan, m);
     }
 }
 
@@ -201,13 +186,12 @@ bool alter_security_plan(struct action_plan *plan, const struct action_spec *spe
     return is_valid;
 }
 
-void alter_security_format_row(const struct action_row *row, char out[TEXT_MAX])
+bool alter_security_format_skipped(const struct action_row *row, char out[TEXT_MAX])
 {
     if (row->skip_reason != NULL) {
         text_add(out, "(%s)", row->skip_reason);
-    } else {
-        planners[alter_security_entry(row)->kind]->row(row, out);
     }
+    return row->skip_reason != NULL;
 }
 
 bool alter_security_is_fresh(const struct action_spec *spec, const struct model *m,

@@ -3,21 +3,20 @@
 
 #include "console/core/engine/action_ops.h"
 
-/* acls.c */
+/* alter_acls.c */
 extern const struct action_ops action_acl_allow;
 extern const struct action_ops action_acl_deny;
 extern const struct action_ops action_acl_delete;
 
-/* policies.c */
+/* alter_policies.c */
 extern const struct action_ops action_policy_set;
 extern const struct action_ops action_policy_delete;
 
-/* quotas.c */
+/* alter_quotas.c */
 extern const struct action_ops action_quota_set;
 extern const struct action_ops action_quota_delete;
 
-/* users.c */
-extern const struct action_ops action_security;
+/* alter_users.c */
 extern const struct action_ops action_user_create;
 extern const struct action_ops action_user_set_password;
 extern const struct action_ops action_user_delete;
@@ -34,3 +33,6 @@ extern const struct action_ops action_token_renew;
 /* user_block.c */
 extern const struct action_ops action_user_block;
 extern const struct action_ops action_user_unblock;
+
+/* alter_security_entries.c */
+extern const struct action_ops action_security;

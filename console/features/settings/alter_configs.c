@@ -35,12 +35,12 @@ struct config_row {
     const char *inherited_after;
 };
 
-static const struct config_subject topics = {CONFIG_RESOURCE_TOPIC, "Alter configs of topic",
-                                             "topics"};
-static const struct config_subject groups = {CONFIG_RESOURCE_GROUP, "Alter configs of group",
-                                             "groups"};
-static const struct config_subject brokers = {CONFIG_RESOURCE_BROKER, "Alter configs of broker",
-                                              "brokers"};
+static const struct config_subject topics = {
+    .type = CONFIG_RESOURCE_TOPIC, .title = "Alter configs of topic", .entity_type = "topics"};
+static const struct config_subject groups = {
+    .type = CONFIG_RESOURCE_GROUP, .title = "Alter configs of group", .entity_type = "groups"};
+static const struct config_subject brokers = {
+    .type = CONFIG_RESOURCE_BROKER, .title = "Alter configs of broker", .entity_type = "brokers"};
 
 static const struct config_subject *subject_of(const struct action_spec *spec)
 {

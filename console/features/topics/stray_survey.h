@@ -83,7 +83,7 @@ struct stray_survey {
     int inspected_count;
 };
 
-/* An action_ops.query for a spec whose data is a struct stray_names. */
+/* An action_ops.reads.query for a spec whose data is a struct stray_names. */
 void stray_survey_query(struct action_query *q, const struct action_spec *spec,
                         const struct model *m);
 /* Returns true if `word` is the topic's id, or a pattern that matches its name. */

@@ -8,9 +8,11 @@
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "console/core/app/command_table.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/partition_requests.h"
+#include "console/core/feature.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/partitions/kinds.h"
 #include "tests/support/test_main.h"
@@ -269,6 +271,25 @@ static void test_kafka_command_is_never_shortened(void **state)
     mem_free(command);
 }
 
+/* Otherwise a change could be recorded, but not undone, or undone by another kind. */
+static void test_features_list_each_name_once(void **state)
+{
+    (void)state;
+    int listed = 0;
+    FEATURES_EACH(kinds, actions) {
+        for (auto kind = kinds; *kind != NULL; kind++, listed++) {
+            assert_ptr_equal(action_kind_named((*kind)->name), *kind);
+        }
+    }
+    assert_true(listed > 0);
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
+        if (c->action != NULL && c->action->name != NULL &&
+            action_kind_named(c->action->name) == NULL) {
+            fail_msg("no feature lists the kind of `%s` in its actions", c->name);
+        }
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +300,7 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_query_outlives_its_action, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_results_of_several_brokers, set_up, tear_down),
         cmocka_unit_test(test_shell_words),
+        cmocka_unit_test(test_features_list_each_name_once),
         cmocka_unit_test_setup_teardown(test_kafka_command_is_never_shortened, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,8 +1,8 @@
 /* Sets and deletes the rules for the topics of a prefix. The preview names their violators. */
 #include "console/core/engine/change_entry.h"
-#include "console/features/security/alter_security_internal.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/policy_preview.h"
+#include "console/features/security/security_internal.h"
 
 static void add_title(struct action_plan *plan, enum security_verb verb,
                       const struct security_entry *e)
@@ -20,8 +20,11 @@ static void add_value(const struct action_row *row, const char *value, char out[
                  : TEXT_SAFE(policy_format(&arena, alter_security_entry(row)->quota, value)));
 }
 
-static void format_change(const struct action_row *row, char out[TEXT_MAX])
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
+    if (alter_security_format_skipped(row, out)) {
+        return;
+    }
     add_value(row, row->from_text, out);
     text_add(out, " -> ");
     add_value(row, row->to_text, out);
@@ -79,15 +82,16 @@ static const struct action_ops alter_policies = {
     .reads.query = query_policies,
     .plan = plan_policies,
     .can_validate = true,
+    .preview.row = format_row,
     ALTER_SECURITY_OPS,
 };
 
-const struct security_planner alter_security_policies = {
+const struct security_planner alter_policies_planner = {
+    .kind = SECURITY_POLICY,
     .ops = &alter_policies,
     .title = add_title,
-    .row = format_change,
     .review = review_policies,
 };
 
-ALTER_SECURITY_COMMAND(policy_set, SECURITY_POLICY, "alter");
-ALTER_SECURITY_COMMAND(policy_delete, SECURITY_POLICY, "delete");
+ALTER_SECURITY_COMMAND(policy_set, alter_policies_planner, "alter");
+ALTER_SECURITY_COMMAND(policy_delete, alter_policies_planner, "delete");

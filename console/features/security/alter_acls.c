@@ -3,8 +3,8 @@
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/text/acl_explanation.h"
-#include "console/features/security/alter_security_internal.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/security_internal.h"
 
 static void add_title(struct action_plan *plan, enum security_verb verb,
                       const struct security_entry *e)
@@ -13,8 +13,11 @@ static void add_title(struct action_plan *plan, enum security_verb verb,
              TEXT_SAFE(security_user_name(e->principal)));
 }
 
-static void format_change(const struct action_row *row, char out[TEXT_MAX])
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
+    if (alter_security_format_skipped(row, out)) {
+        return;
+    }
     text_add(out, "(%s)", row->to_text == NULL ? "delete" : "new");
 }
 
@@ -218,16 +221,17 @@ static const struct action_ops alter_acls = {
     .reads.needs.parts = SECURITY_ENTRY_PARTS,
     .plan = alter_security_plan,
     .preview.kafka_command = kafka_command,
+    .preview.row = format_row,
     ALTER_SECURITY_OPS,
 };
 
-const struct security_planner alter_security_acls = {
+const struct security_planner alter_acls_planner = {
+    .kind = SECURITY_ACL,
     .ops = &alter_acls,
     .title = add_title,
-    .row = format_change,
     .review = review_acls,
 };
 
-ALTER_SECURITY_COMMAND(acl_allow, SECURITY_ACL, "create");
-ALTER_SECURITY_COMMAND(acl_deny, SECURITY_ACL, "deny");
-ALTER_SECURITY_COMMAND(acl_delete, SECURITY_ACL, "delete");
+ALTER_SECURITY_COMMAND(acl_allow, alter_acls_planner, "create");
+ALTER_SECURITY_COMMAND(acl_deny, alter_acls_planner, "deny");
+ALTER_SECURITY_COMMAND(acl_delete, alter_acls_planner, "delete");

@@ -1,7 +1,7 @@
 /* Sets and deletes the client quotas of one entity (KIP-546). */
 #include "console/core/engine/kafka_command.h"
-#include "console/features/security/alter_security_internal.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/security_internal.h"
 #include "console/features/settings/config_list.h"
 
 static void add_title(struct action_plan *plan, enum security_verb verb,
@@ -24,8 +24,11 @@ static void add_limit(const struct action_row *row, const char *value, char out[
     }
 }
 
-static void format_change(const struct action_row *row, char out[TEXT_MAX])
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
+    if (alter_security_format_skipped(row, out)) {
+        return;
+    }
     add_limit(row, row->from_text, out);
     text_add(out, " -> ");
     add_limit(row, row->to_text, out);
@@ -74,15 +77,16 @@ static const struct action_ops alter_quotas = {
     .plan = alter_security_plan,
     .preview.kafka_command = kafka_command,
     .can_validate = true,
+    .preview.row = format_row,
     ALTER_SECURITY_OPS,
 };
 
-const struct security_planner alter_security_quotas = {
+const struct security_planner alter_quotas_planner = {
+    .kind = SECURITY_QUOTA,
     .ops = &alter_quotas,
     .title = add_title,
-    .row = format_change,
     .review = review_quotas,
 };
 
-ALTER_SECURITY_COMMAND(quota_set, SECURITY_QUOTA, "alter");
-ALTER_SECURITY_COMMAND(quota_delete, SECURITY_QUOTA, "delete");
+ALTER_SECURITY_COMMAND(quota_set, alter_quotas_planner, "alter");
+ALTER_SECURITY_COMMAND(quota_delete, alter_quotas_planner, "delete");

@@ -5,31 +5,30 @@
 #include "console/core/text/security_syntax.h"
 #include "console/features/security/alter_security.h"
 
-struct security_spec {
-    enum security_kind kind;
-    char command[SECURITY_LINE_BYTES]; /* In the syntax of security_syntax.h; empty for an undo. */
-};
-
 /* What differs between the plans for the kinds of entry. */
 struct security_planner {
+    enum security_kind kind;
     const struct action_ops *ops;
     /* Appends the title of a command. `e` is its first entry. */
     void (*title)(struct action_plan *plan, enum security_verb verb,
                   const struct security_entry *e);
-    /* Appends what a row that is not skipped changes. */
-    void (*row)(const struct action_row *row, char out[TEXT_MAX]);
     /* Adds warnings, and requires a typed confirmation where that is warranted. */
     void (*review)(struct action_plan *plan, const struct model *m);
 };
 
-extern const struct security_planner alter_security_users;
-extern const struct security_planner alter_security_acls;
-extern const struct security_planner alter_security_quotas;
-extern const struct security_planner alter_security_policies;
+struct security_spec {
+    const struct security_planner *planner;
+    char command[SECURITY_LINE_BYTES]; /* In the syntax of security_syntax.h; empty for an undo. */
+};
+
+extern const struct security_planner alter_users_planner;
+extern const struct security_planner alter_acls_planner;
+extern const struct security_planner alter_quotas_planner;
+extern const struct security_planner alter_policies_planner;
 
 static inline enum security_kind alter_security_kind(const struct action_spec *spec)
 {
-    return ((const struct security_spec *)spec->data)->kind;
+    return ((const struct security_spec *)spec->data)->planner->kind;
 }
 
 static inline const struct security_entry *alter_security_entry(const struct action_row *row)
@@ -37,17 +36,22 @@ static inline const struct security_entry *alter_security_entry(const struct act
     return row->data;
 }
 
+/* Makes `spec` one of this kind, and returns its data. */
+struct security_spec *alter_security_select(struct action_spec *spec,
+                                            const struct security_planner *planner);
 /* Reads the arguments of the command with this verb of security_syntax.c, and sets the kind. */
-enum err alter_security_parse(struct action_spec *spec, enum security_kind kind, const char *verb,
-                              struct err_text *text);
+enum err alter_security_parse(struct action_spec *spec, const struct security_planner *planner,
+                              const char *verb, struct err_text *text);
 /* Defines action_SYMBOL, the table of such a command. */
-#define ALTER_SECURITY_COMMAND(symbol, kind, verb)                                                 \
+#define ALTER_SECURITY_COMMAND(symbol, planner, verb)                                              \
     static enum err parse_##symbol(struct action_spec *spec, struct err_text *text)                \
     {                                                                                              \
-        return alter_security_parse(spec, kind, verb, text);                                       \
+        return alter_security_parse(spec, &(planner), verb, text);                                 \
     }                                                                                              \
     const struct action_ops action_##symbol = {.parse = parse_##symbol}
 
+/* Returns true if the row is skipped, and then appends why. */
+bool alter_security_format_skipped(const struct action_row *row, char out[TEXT_MAX]);
 /* Adds a sentence to the notice, unless it is there already. */
 void alter_security_warn(struct action_plan *plan, const char *sentence);
 /* Returns false, and sets the notice, if the snapshot lacks the entries of the spec's kind. */
@@ -69,13 +73,11 @@ bool alter_security_plan(struct action_plan *plan, const struct action_spec *spe
 void alter_security_send(struct admin_request *r, const struct action *a);
 bool alter_security_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 const char *alter_security_advice(enum kafka_error code);
-enum err alter_security_undo(struct action_spec *spec, struct err_text *text);
 
+/* The change journal has one name for all four kinds; see alter_security_entries.c. */
 #define ALTER_SECURITY_OPS                                                                         \
     .name = "security", .data_size = sizeof(struct security_spec),                                 \
-    .reads.is_fresh = alter_security_is_fresh, .preview.row = alter_security_format_row,           \
-    .send = alter_security_send, .verify = alter_security_verify,                                  \
-    .outcome.failed = "The change failed", .outcome.api = "changing users, ACLs or quotas",        \
-    .outcome.advice = alter_security_advice,                                                       \
-    .replay.lasting_effect = "what clients were allowed or denied in the meantime",                \
-    .replay.undo = alter_security_undo
+    .reads.is_fresh = alter_security_is_fresh, .send = alter_security_send,                        \
+    .verify = alter_security_verify, .outcome.failed = "The change failed",                        \
+    .outcome.api = "changing users, ACLs or quotas", .outcome.advice = alter_security_advice,      \
+    .replay.undo = action_replan

@@ -1,8 +1,8 @@
 /* Creates and deletes SCRAM credentials, and changes their passwords (KIP-554). */
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/features/security/alter_security_internal.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/security_internal.h"
 
 static void add_title(struct action_plan *plan, enum security_verb verb,
                       const struct security_entry *e)
@@ -14,8 +14,11 @@ static void add_title(struct action_plan *plan, enum security_verb verb,
              TEXT_SAFE(security_user_name(e->principal)));
 }
 
-static void format_change(const struct action_row *row, char out[TEXT_MAX])
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
+    if (alter_security_format_skipped(row, out)) {
+        return;
+    }
     if (row->to_text != NULL) {
         text_add(out, "(new password, %s iterations)", row->to_text);
     } else {
@@ -76,21 +79,21 @@ static void kafka_command(const struct action *a, struct bytes *out)
     }
 }
 
-/* The change journal has one name for all four kinds of entry, and finds this table by it. */
-const struct action_ops action_security = {
+static const struct action_ops alter_users = {
     .reads.needs.parts = SECURITY_ENTRY_PARTS,
     .plan = alter_security_plan,
     .preview.kafka_command = kafka_command,
+    .preview.row = format_row,
     ALTER_SECURITY_OPS,
 };
 
-const struct security_planner alter_security_users = {
-    .ops = &action_security,
+const struct security_planner alter_users_planner = {
+    .kind = SECURITY_USER,
+    .ops = &alter_users,
     .title = add_title,
-    .row = format_change,
     .review = review_users,
 };
 
-ALTER_SECURITY_COMMAND(user_create, SECURITY_USER, "create");
-ALTER_SECURITY_COMMAND(user_set_password, SECURITY_USER, "alter");
-ALTER_SECURITY_COMMAND(user_delete, SECURITY_USER, "delete");
+ALTER_SECURITY_COMMAND(user_create, alter_users_planner, "create");
+ALTER_SECURITY_COMMAND(user_set_password, alter_users_planner, "alter");
+ALTER_SECURITY_COMMAND(user_delete, alter_users_planner, "delete");

@@ -8,7 +8,7 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/delete_acls.h"
 #include "console/client/admin_client.h"
-#include "console/features/security/alter_security_internal.h"
+#include "console/features/security/security_internal.h"
 
 enum { SALT_BYTES = 32 };
 
