@@ -7,11 +7,11 @@
 #include "console/core/engine/marked.h"
 #include "console/core/engine/record_loss.h"
 #include "console/core/feature.h"
+#include "console/core/poller/services.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/snapshot/totals.h"
-#include "console/features/connect/facts.h"
 
 /* What the survey must read besides the groups and the other users of topics. */
 struct survey_needs {
@@ -586,14 +586,14 @@ static unsigned describe_effects(const struct review *r, const struct action_spe
     }
     if (loses_records || has_effect(r, EFFECT_USES_TOPIC)) {
         describe_users(r);
-        parts |= users | 1u << MODEL_CONNECT;
+        parts |= users | services_parts();
     }
     if (has_effect(r, EFFECT_USES_PRINCIPAL)) {
         describe_connections(r);
         parts |= 1u << MODEL_MEMBERS; /* The clients are reported with the members. */
     }
     if (has_effect(r, EFFECT_NEEDS_SURVEY)) {
-        parts |= users | 1u << MODEL_CONNECT;
+        parts |= users | services_parts();
     }
     bool shortens_retention = loses_copies || (r->stricter & ((1u << RETENTION_HOLD_MS) - 1)) != 0;
     if (loses_records || shortens_retention) {
@@ -681,7 +681,7 @@ void consequences_poll_scope(const struct action *a, struct poll_scope *scope)
     scope->survey_id = a->survey_id;
     scope->parts |= needs->parts;
     scope->everything |= (needs->parts >> MODEL_GROUPS & 1) != 0;
-    if ((needs->parts >> MODEL_CONNECT & 1) != 0 && scope->service_detail == SERVICE_STATES) {
+    if ((needs->parts & services_parts()) != 0 && scope->service_detail == SERVICE_STATES) {
         scope->service_detail = SERVICE_TOPICS;
     }
     FOR_EACH(t, needs->topics, needs->topic_count) {
