@@ -23,7 +23,7 @@
 #include "common/wire/reflection.h"
 #include "console/client/config/connection_options.h"
 #include "console/client/relayed_request.h"
-#include "console/core/poller/responses/response_limits.h"
+#include "console/client/response_limits.h"
 
 /* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
  * 100,000 partitions is smaller than 20 MB. */

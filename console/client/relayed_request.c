@@ -1,7 +1,7 @@
 #include "console/client/relayed_request.h"
 
 #include "common/wire/messages/relay.h"
-#include "console/core/poller/responses/response_limits.h"
+#include "console/client/response_limits.h"
 
 enum { DECODED_MAX_BYTES = 256 << 20 };
 

@@ -9,7 +9,7 @@
 #include "common/wire/messages/list_partition_reassignments.h"
 #include "common/wire/messages/metadata.h"
 #include "console/base/text_format.h"
-#include "console/core/poller/responses/response_limits.h"
+#include "console/client/response_limits.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/shared_topics.h"

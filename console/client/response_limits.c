@@ -1,4 +1,4 @@
-#include "console/core/poller/responses/response_limits.h"
+#include "console/client/response_limits.h"
 
 #include "common/wire/messages/describe_quorum.h"
 #include "common/wire/messages/metadata.h"
