@@ -9,9 +9,9 @@ module(console_text FOLDERS core/text USES console_prediction LINKS PkgConfig::J
 module(console_model FOLDERS core/model USES console_text)
 module(console_recording FOLDERS core/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS core/term USES console_model LINKS PkgConfig::NCURSESW PkgConfig::LIBUV)
-module(console_config FOLDERS client/config USES console_model aws oauth_client sasl_client client net_layers net providers secrets
+module(console_config FOLDERS client/config USES console_base wire aws oauth_client sasl_client client net_layers net providers secrets
   LINKS Headers::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
-module(console_client FOLDERS client USES console_config LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
+module(console_client FOLDERS client client/admin USES console_config acl LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
 module(console_responses FOLDERS core/poller/responses USES console_model wire LINKS PkgConfig::JANSSON)
 module(console_poller FOLDERS core/poller USES console_client console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
 module(console_engine FOLDERS core/engine USES console_poller LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

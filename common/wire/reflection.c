@@ -26,7 +26,7 @@ static int field_count(struct wire_value parent)
 static struct wire_value field_at(struct wire_value parent, int index)
 {
     const struct wire_field *field = &parent.type->fields[index];
-    bool exists = wire_field_exists(field, parent.version);
+    bool exists = parent.version == WIRE_ALL_VERSIONS || wire_field_exists(field, parent.version);
     return (struct wire_value){.at = exists ? (char *)parent.at + field->offset : NULL,
                                .is_array = (field->flags & WIRE_ARRAY) != 0,
                                .version = parent.version,
@@ -275,7 +275,7 @@ static void copy_struct(const struct wire_struct *to_type, char *to,
 {
     FOR_EACH(t, to_type->fields, to_type->count) {
         FOR_EACH(f, from_type->fields, from_type->count) {
-            if (strcmp(t->name, f->name) == 0) {
+            if (to_type == from_type ? t == f : strcmp(t->name, f->name) == 0) {
                 copy_field(t, to + t->offset, f, from + f->offset, arena);
                 break;
             }
@@ -286,11 +286,19 @@ static void copy_struct(const struct wire_struct *to_type, char *to,
 static void copy_element(const struct wire_field *to_field, void *to,
                          const struct wire_field *from_field, const void *from, struct arena *arena)
 {
-    ASSERT(to_field->kind != WIRE_KIND_BYTES && to_field->kind != WIRE_KIND_RECORDS);
     if (to_field->kind == WIRE_KIND_STRUCT) {
         copy_struct(to_field->type, to, from_field->type, from, arena);
     } else if (to_field->kind == WIRE_KIND_STR) {
         *(struct wire_str *)to = wire_str(wire_str_dup(arena, *(const struct wire_str *)from));
+    } else if (to_field->kind == WIRE_KIND_BYTES) {
+        const struct wire_bytes *bytes = from;
+        *(struct wire_bytes *)to = (struct wire_bytes){
+            arena_dup(arena, bytes->data, (size_t)MAX(bytes->size, 0)), bytes->size};
+    } else if (to_field->kind == WIRE_KIND_RECORDS) {
+        const struct wire_records *records = from;
+        ASSERT(records->splice == NULL);
+        *(struct wire_records *)to = (struct wire_records){
+            arena_dup(arena, records->data, (size_t)MAX(records->size, 0)), records->size, NULL};
     } else {
         memcpy(to, from, wire_element_size(to_field));
     }

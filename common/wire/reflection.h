@@ -5,6 +5,8 @@
 
 struct wire_field;
 
+enum { WIRE_ALL_VERSIONS = -1 }; /* A version in which every field exists. */
+
 /* A reference to a message, a field or an array element, as one API version has it. */
 struct wire_value {
     void *at; /* NULL if the field does not exist in this version. */
@@ -39,7 +41,7 @@ void wire_value_remove_failed(struct wire_value array, const enum kafka_error *e
 /* Overwrites `to` with a deep copy of `from`, allocated from `arena`. They may belong to different
  * messages, such as a request and the record that stores it. The fields of structs are matched by
  * name, in any version, and must have the same types. A field that only one side has is skipped. A
- * null struct can only be copied to a nullable one. Bytes and records are not supported. */
+ * null struct can only be copied to a nullable one. Each copied string ends with a NUL. */
 void wire_value_copy(struct wire_value to, struct wire_value from, struct arena *arena);
 
 /* Overwrites the struct `result` with a rejection of `requested`, which is the corresponding

@@ -5,21 +5,9 @@
 #include "common/base/list.h"
 #include "common/net/net.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/adopt_topic.h"
-#include "common/wire/messages/alter_client_quotas.h"
-#include "common/wire/messages/alter_deleted_topic.h"
-#include "common/wire/messages/alter_policies.h"
-#include "common/wire/messages/alter_self_healing.h"
-#include "common/wire/messages/block_principal.h"
-#include "common/wire/messages/create_partitions.h"
-#include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/fetch.h"
-#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/produce.h"
-#include "common/wire/messages/purge_backup.h"
 #include "common/wire/messages/relay.h"
-#include "common/wire/messages/restore_topic.h"
-#include "common/wire/messages/update_features.h"
 #include "common/wire/reflection.h"
 #include "console/client/config/connection_options.h"
 #include "console/client/relayed_request.h"
@@ -64,22 +52,19 @@ struct admin_client {
     bool is_for_one_node;
     bool has_lost_connection;
     bool has_received_frame;
-    uv_timer_t queue_timer;
-    struct list queue; /* Of struct queued_request. */
     struct list probes;
     uv_timer_t defer_timer;
-    void (*deferred)(void *ctx);
-    void *deferred_ctx;
+    struct list deferred; /* Of struct deferred_call. */
     int open_handles;
 };
 
-/* A request that read-only mode forbids, or one that is repeated while the broker is busy. */
-struct queued_request {
+/* A callback of admin_client_defer(), or else a request that read-only mode forbids. */
+struct deferred_call {
     struct list link;
-    struct admin_client *client;
-    struct cluster_target target;
-    struct client_request request; /* Each delay is deducted from its timeout. */
-    bool is_in_flight;
+    int64_t due_ms;
+    void (*callback)(void *ctx);
+    void *ctx;
+    struct client_request forbidden;
 };
 
 struct relayed_request {
@@ -275,13 +260,11 @@ static enum err new_client(struct uv_loop_s *loop, const char *bootstrap, bool i
     a->max_response_bytes = MAX_FRAME_BYTES;
     a->net = net_new(loop, NULL);
     uv_timer_init(loop, &a->timer);
-    uv_timer_init(loop, &a->queue_timer);
     a->timer.data = a;
-    a->queue_timer.data = a;
     uv_timer_init(loop, &a->defer_timer);
     a->defer_timer.data = a;
-    a->open_handles = 3;
-    list_init(&a->queue);
+    a->open_handles = 2;
+    list_init(&a->deferred);
     list_init(&a->relayed);
     list_init(&a->probes);
     *out = a;
@@ -350,29 +333,70 @@ void admin_client_free(struct admin_client *a)
     mem_free(a->bootstrap);
     admin_client_close_probes(a);
     net_free(a->net);
-    LIST_FOREACH(node, &a->queue) {
-        mem_free(CONTAINER_OF(node, struct queued_request, link));
+    LIST_FOREACH(node, &a->deferred) {
+        mem_free(CONTAINER_OF(node, struct deferred_call, link));
     }
     LIST_FOREACH_ENTRY(relayed, &a->relayed, struct relayed_request, link) {
         free_relayed(relayed);
     }
     uv_close((uv_handle_t *)&a->timer, on_closed_handle);
-    uv_close((uv_handle_t *)&a->queue_timer, on_closed_handle);
     uv_close((uv_handle_t *)&a->defer_timer, on_closed_handle);
+}
+
+static void on_defer_timer(uv_timer_t *timer);
+
+/* Returns the call that is due first, and sets the timer for it. */
+static struct deferred_call *arm_defer_timer(struct admin_client *a)
+{
+    struct deferred_call *first = NULL;
+    LIST_FOREACH_ENTRY(call, &a->deferred, struct deferred_call, link) {
+        first = first == NULL || call->due_ms < first->due_ms ? call : first;
+    }
+    if (first != NULL) {
+        uv_timer_start(&a->defer_timer, on_defer_timer, (uint64_t)MAX(first->due_ms - now_ms(a), 0),
+                       0);
+    } else {
+        uv_timer_stop(&a->defer_timer);
+    }
+    return first;
 }
 
 static void on_defer_timer(uv_timer_t *timer)
 {
     struct admin_client *a = timer->data;
-    a->deferred(a->deferred_ctx);
+    AUTO_FREE struct deferred_call *call = arm_defer_timer(a);
+    list_remove(&call->link);
+    arm_defer_timer(a);
+    if (call->callback != NULL) {
+        call->callback(call->ctx);
+        return;
+    }
+    struct err_text why;
+    err_set(&why, "this console is read-only: request with API key %d was not sent",
+            (int)call->forbidden.api_key);
+    call->forbidden.done(
+        call->forbidden.ctx,
+        &(struct client_result){.error = ERR_ACCESS, .error_message = why.text, .not_sent = true});
+}
+
+static void defer_call(struct admin_client *a, struct deferred_call call)
+{
+    struct deferred_call *copy = mem_alloc(sizeof *copy);
+    *copy = call;
+    list_push(&a->deferred, &copy->link);
+    arm_defer_timer(a);
 }
 
 void admin_client_defer(struct admin_client *a, uint64_t delay_ms, void (*callback)(void *ctx),
                         void *ctx)
 {
-    a->deferred = callback;
-    a->deferred_ctx = ctx;
-    uv_timer_start(&a->defer_timer, on_defer_timer, delay_ms, 0);
+    defer_call(a, (struct deferred_call){
+                      .due_ms = now_ms(a) + (int64_t)delay_ms, .callback = callback, .ctx = ctx});
+}
+
+uv_loop_t *admin_client_loop(const struct admin_client *a)
+{
+    return a->loop;
 }
 
 void admin_client_set_max_response(struct admin_client *a, uint32_t bytes)
@@ -387,35 +411,13 @@ void admin_client_set_read_only(struct admin_client *a)
 
 static bool only_validates(const struct client_request *request)
 {
-    const void *body = request->body;
-    switch (body == NULL ? -1 : request->api_key) {
-    case WIRE_CREATE_TOPICS:
-        return ((const struct create_topics_request *)body)->validate_only;
-    case WIRE_CREATE_PARTITIONS:
-        return ((const struct create_partitions_request *)body)->validate_only;
-    case WIRE_ALTER_SELF_HEALING:
-        return ((const struct alter_self_healing_request *)body)->validate_only;
-    case WIRE_RESTORE_TOPIC:
-        return ((const struct restore_topic_request *)body)->validate_only;
-    case WIRE_ALTER_DELETED_TOPIC:
-        return ((const struct alter_deleted_topic_request *)body)->validate_only;
-    case WIRE_PURGE_BACKUP:
-        return ((const struct purge_backup_request *)body)->validate_only;
-    case WIRE_ADOPT_TOPIC:
-        return ((const struct adopt_topic_request *)body)->validate_only;
-    case WIRE_BLOCK_PRINCIPAL:
-        return ((const struct block_principal_request *)body)->validate_only;
-    case WIRE_ALTER_POLICIES:
-        return ((const struct alter_policies_request *)body)->validate_only;
-    case WIRE_UPDATE_FEATURES:
-        return ((const struct update_features_request *)body)->validate_only;
-    case WIRE_ALTER_CLIENT_QUOTAS:
-        return ((const struct alter_client_quotas_request *)body)->validate_only;
-    case WIRE_INCREMENTAL_ALTER_CONFIGS:
-        return ((const struct incremental_alter_configs_request *)body)->validate_only;
-    default:
+    const struct wire_api *api = wire_api_of(request->api_key);
+    if (api == NULL || request->body == NULL) {
         return false;
     }
+    struct wire_value body = wire_value_view(api->request, WIRE_ALL_VERSIONS, request->body);
+    const bool *validate_only = wire_value_field(body, "validate_only").at;
+    return validate_only != NULL && *validate_only;
 }
 
 static bool is_read_only_api(int16_t api_key)
@@ -464,54 +466,9 @@ static bool is_read_only_api(int16_t api_key)
     return ARRAY_CONTAINS(keys, ARRAY_LENGTH(keys), api_key);
 }
 
-static bool forbids_request(const struct admin_client *a, const struct client_request *request)
+bool admin_client_only_reads(const struct client_request *request)
 {
-    return a->read_only && !is_read_only_api(request->api_key) && !only_validates(request);
-}
-
-static void on_queue_timer(uv_timer_t *timer);
-
-static void on_queued_response(void *ctx, const struct client_result *result)
-{
-    enum { RETRY_MS = 250 };
-    struct queued_request *q = ctx;
-    q->is_in_flight = false;
-    q->request.timeout_ms -= RETRY_MS;
-    if (result->response != NULL && q->request.timeout_ms > RETRY_MS) {
-        struct wire_value response =
-            wire_value_view(wire_api_of(q->request.api_key)->response, 0, result->response);
-        const enum kafka_error *code = wire_value_field(response, "error_code").at;
-        if (*code == KAFKA_THROTTLING_QUOTA_EXCEEDED) {
-            uv_timer_start(&q->client->queue_timer, on_queue_timer, RETRY_MS, 0);
-            return;
-        }
-    }
-    list_remove(&q->link);
-    q->request.done(q->request.ctx, result);
-    mem_free(q);
-}
-
-/* A timer delivers the rejections, so that no callback runs inside admin_client_send(). */
-static void on_queue_timer(uv_timer_t *timer)
-{
-    struct admin_client *a = timer->data;
-    LIST_FOREACH_ENTRY(q, &a->queue, struct queued_request, link) {
-        struct client_request attempt = q->request;
-        if (forbids_request(a, &attempt)) {
-            struct err_text why;
-            err_set(&why, "this console is read-only: request with API key %d was not sent",
-                    (int)attempt.api_key);
-            on_queued_response(q, &(struct client_result){.error = ERR_ACCESS,
-                                                          .error_message = why.text,
-                                                          .not_sent = true});
-        } else if (!q->is_in_flight) {
-            q->is_in_flight = true;
-            attempt.done = on_queued_response;
-            attempt.ctx = q;
-            cluster_send(a->cluster, q->target, &attempt, now_ms(a));
-        }
-    }
-    arm_timer(a);
+    return is_read_only_api(request->api_key) || only_validates(request);
 }
 
 /* Returns the slot for the connections that carry the request, or NULL if it is not forwarded. */
@@ -625,11 +582,9 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request)
 {
     ASSERT(request->timeout_ms > 0);
-    if (forbids_request(a, request) || request->api_key == WIRE_DESCRIBE_BACKUP ||
-        request->api_key == WIRE_RESTORE_TOPIC || request->api_key == WIRE_CLAIM_PREFIX) {
-        struct queued_request *q = MEM_NEW(struct queued_request, .client = a, target, *request);
-        list_push(&a->queue, &q->link);
-        uv_timer_start(&a->queue_timer, on_queue_timer, 0, 0);
+    if (a->read_only && !admin_client_only_reads(request)) {
+        /* A timer delivers the rejection, so that no callback runs inside this function. */
+        defer_call(a, (struct deferred_call){.due_ms = now_ms(a), .forbidden = *request});
         return;
     }
     if (target.kind == CLUSTER_NODE) {

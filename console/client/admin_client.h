@@ -1,5 +1,8 @@
 /* Sends Kafka requests to a cluster. This module connects the protocol logic in common/client to
- * the sockets in common/net and runs its timers. Event-loop thread only. */
+ * the sockets in common/net and runs its timers. Event-loop thread only.
+ *
+ * Only the poller and the code that moves records send their own requests. All other code uses the
+ * typed functions of admin/admin.h. */
 #pragma once
 
 #include "common/client/cluster.h"
@@ -32,7 +35,7 @@ void admin_client_free(struct admin_client *a);
  * coordinators are looked up for every request, because they may have moved.
  *
  * Queries that need the controller use separate connections, so that they cannot block other
- * requests. A request that reads the object store is repeated while the broker is busy.
+ * requests.
  *
  * The target cluster_node(N) is for the APIs that the broker's table marks API_RELAYED, and needs
  * an earlier Metadata or DescribeCluster response. If that lists N, the request is sent directly.
@@ -45,13 +48,15 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);
 /* See cluster_abandon_requests(). */
 void admin_client_abandon_requests(struct admin_client *a, int32_t broker);
-/* Calls `callback` after a delay, unless the client is freed first. Only one call may be pending.
- */
+/* Calls `callback` after a delay, unless the client is freed first. */
 void admin_client_defer(struct admin_client *a, uint64_t delay_ms, void (*callback)(void *ctx),
                         void *ctx);
+struct uv_loop_s *admin_client_loop(const struct admin_client *a);
 /* Raises the limit on the size of a response. Call this before the first request. */
 void admin_client_set_max_response(struct admin_client *a, uint32_t bytes);
-/* Makes the client reject, with ERR_ACCESS, every API that is not known to be read-only. */
+/* Returns true if the API is known to be read-only, or if the request only validates a change. */
+bool admin_client_only_reads(const struct client_request *request);
+/* Makes the client reject every other request with ERR_ACCESS. */
 void admin_client_set_read_only(struct admin_client *a);
 /* Returns true if the client is bootstrapped from controllers (KIP-919). Sets *active to the active
  * controller's id, or -1. */

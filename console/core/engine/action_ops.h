@@ -31,7 +31,7 @@ struct action_reads {
     /* The node that is_fresh() waits for, as in "the broker". Default: "all brokers". */
     const char *awaited_node;
     bool reassignments; /* "Nothing to do" is true only if they could be listed. */
-    bool store;         /* Each request of its query or validation may take RESTORE_TIMEOUT_MS. */
+    bool store; /* Each request of its query or validation may take ADMIN_STORE_TIMEOUT_MS. */
     int64_t extra_timeout_ms; /* How long planning takes even on a cluster without delays. */
 };
 
@@ -144,10 +144,6 @@ struct action_ops {
     /* Sends the rows of r->batch in one or more requests; see admin_request.h. Default:
      * AlterPartitionReassignments or ElectLeaders, according to the batch's phase. */
     void (*send)(struct admin_request *r, const struct action *a);
-    /* Records the results in one decoded response. Unused if send() handles its own responses.
-     * Default: the error of the only element of `results`, `topics` or `responses`, or else of the
-     * response. */
-    void (*read_response)(struct admin_request *r, const void *body);
     bool can_validate; /* send() honours r->validate_only, which --dry-run sets. */
     /* Replaces batch_advance() for a change that is not visible in the metadata, or that the
      * controller makes after the plan's AlterSelfHealing requests. */

@@ -1,6 +1,5 @@
 #include "console/core/engine/action_query.h"
 
-#include "console/client/admin_client.h"
 #include "console/client/rest_client.h"
 #include "console/core/engine/action_ops.h"
 
@@ -8,7 +7,6 @@ struct query_call {
     struct action_query *query;
     action_query_read_fn *read;
     void *item;
-    int16_t api_key;
 };
 
 void action_query_free(struct action_query *q)
@@ -57,30 +55,33 @@ void action_query_release(struct action_query *q)
     q->action = NULL;
 }
 
-static void on_response(void *ctx, const struct client_result *result)
+static void on_response(void *ctx, const struct admin_result *result)
 {
     struct query_call *call = ctx;
     struct action_query *q = call->query;
     if (result->error != ERR_NONE) {
-        restore_api_explain_failure(call->api_key, result, &q->error);
-    } else if (q->action != NULL) {
-        call->read(q, result->response, call->item);
+        (void)admin_check(result, &q->error);
+    } else if (q->action != NULL && call->read != NULL) {
+        call->read(q, result, call->item);
     }
     action_query_release(q);
 }
 
-void action_query_send(struct action_query *q, struct cluster_target to, int16_t api_key,
-                       int16_t max_version, const void *body, action_query_read_fn *read,
-                       void *item)
+struct admin action_query_admin(struct action_query *q, action_query_read_fn *read, void *item)
 {
-    struct query_call call = {q, read, item, api_key};
-    struct client_request request = client_request_of(
-        api_key, body,
-        q->action->spec.ops->reads.store ? RESTORE_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
-        on_response, arena_dup(&q->arena, &call, sizeof call));
-    request.max_version = max_version;
+    struct query_call call = {q, read, item};
     q->pending++;
-    admin_client_send(q->client, to, &request);
+    return (struct admin){q->client, &q->arena,
+                          q->action->spec.ops->reads.store ? ADMIN_STORE_TIMEOUT_MS
+                                                           : ADMIN_CLIENT_TIMEOUT_MS,
+                          .done = on_response, .ctx = arena_dup(&q->arena, &call, sizeof call)};
+}
+
+void action_query_store(struct action_query *q, const struct admin_result *result, void *item)
+{
+    if (admin_check(result, &q->error)) {
+        memcpy(item, &result->response, sizeof result->response);
+    }
 }
 
 void action_query_advance(struct action_query **slot, struct action *a, struct admin_client *client,

@@ -6,11 +6,11 @@
  * and verify() only with a complete result; if the query fails, it reports q->error instead. */
 #pragma once
 
-#include "common/client/cluster.h"
+#include "console/client/admin/admin.h"
 #include "console/core/engine/action.h"
 
 struct action_query {
-    struct arena arena; /* For `data`, request bodies and copies of response strings. */
+    struct arena arena; /* For `data`, requests and results. */
     void *data;
     void (*release)(void *data); /* Releases what `data` holds outside the arena. May be NULL. */
     struct err_text error;       /* Set by a transport error or by the kind; empty on success. */
@@ -27,14 +27,17 @@ struct action_query {
     struct action_query **slot;
 };
 
-/* Reads one decoded response, which is valid only during the call. It may send more requests. */
-typedef void action_query_read_fn(struct action_query *q, const void *response, void *item);
+/* Reads a result that has a response. The result is in q->arena. It may send more requests. */
+typedef void action_query_read_fn(struct action_query *q, const struct admin_result *result,
+                                  void *item);
 
-/* Sends a request of any version up to `max_version`. `body` must be in q->arena. `read` receives
- * `item`, and does not run if the request fails or the action has been closed. */
-void action_query_send(struct action_query *q, struct cluster_target to, int16_t api_key,
-                       int16_t max_version, const void *body, action_query_read_fn *read,
-                       void *item);
+/* Returns the argument for exactly one function of the typed client. `read` may be NULL. It
+ * receives `item`, and does not run if the action has been closed, or if there is no response,
+ * which sets q->error. */
+struct admin action_query_admin(struct action_query *q, action_query_read_fn *read, void *item);
+/* A `read` function that stores result->response in the pointer at `item`, such as &q->data. If the
+ * broker has refused the request, it sets q->error instead. */
+action_query_read_fn action_query_store;
 
 /* Starts the action's next query in *slot, if one is due and the previous one has finished. The
  * caller keeps *slot, and releases it with action_query_free() after it has freed `client`. */

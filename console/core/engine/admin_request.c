@@ -1,8 +1,6 @@
 #include "console/core/engine/admin_request.h"
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/reflection.h"
-#include "console/client/admin_client.h"
 #include "console/client/rest_client.h"
 
 void admin_request_init(struct admin_request *r, struct admin_client *client,
@@ -19,16 +17,13 @@ void admin_request_init(struct admin_request *r, struct admin_client *client,
     }
 }
 
-void admin_request_set_error(struct admin_request *r, enum kafka_error code,
-                             struct wire_str message)
+void admin_request_set_error(struct admin_request *r, enum kafka_error code, const char *message)
 {
     r->result.code = code;
-    err_set(&r->message, "%.*s", message.size > 0 ? (int)message.size : 0,
-            message.size > 0 ? message.data : "");
+    err_set(&r->message, "%s", text_or(message, ""));
 }
 
-void admin_request_set_result(struct admin_request *r, enum kafka_error code,
-                              struct wire_str message)
+void admin_request_set_result(struct admin_request *r, enum kafka_error code, const char *message)
 {
     r->result_count = r->partition_count;
     if (action_error_takes_priority(code, r->result.code)) {
@@ -37,7 +32,7 @@ void admin_request_set_result(struct admin_request *r, enum kafka_error code,
 }
 
 void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_error code,
-                                  struct wire_str message)
+                                  const char *message)
 {
     const struct action_row *target = &r->plan->rows[row];
     r->result_count++;
@@ -58,12 +53,12 @@ void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_e
     }
 }
 
-void admin_request_add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
-                              enum kafka_error code, struct wire_str message)
+void admin_request_add_result(struct admin_request *r, struct admin_entry entry)
 {
-    int row = action_batch_find(r->plan, r->batch, topic, partition);
+    int row = action_batch_find(r->plan, r->batch, wire_str(entry.name), entry.partition);
     if (row >= 0) {
-        admin_request_add_row_result(r, row, code, message);
+        admin_request_add_row_result(r, row, action_map_coordinator_error(entry.code),
+                                     entry.message);
     }
 }
 
@@ -90,42 +85,52 @@ void admin_request_give_up(struct admin_request *r, bool has_effects, const char
     admin_request_complete(r);
 }
 
-static void read_single_result(struct admin_request *r, const void *body)
+static void read_single_result(struct admin_request *r, const struct admin_result *result)
 {
-    const struct wire_message *type = wire_api_of(r->api_key)->response;
-    struct wire_value result = wire_value_view(type, wire_message_max(type), body);
-    struct wire_value list = wire_value_field(result, "results");
-    list = list.at != NULL ? list : wire_value_field(result, "topics");
-    list = list.at != NULL ? list : wire_value_field(result, "responses");
-    result = wire_value_count(list) == 1 ? wire_value_item(list, 0) : result;
-    const enum kafka_error *code = wire_value_field(result, "error_code").at;
-    const struct wire_str *message = wire_value_field(result, "error_message").at;
-    if (code != NULL) {
-        admin_request_set_result(r, *code, message != NULL ? *message : WIRE_STR_NULL);
+    if (!result->has_entries || result->entries.count == 1) {
+        struct admin_entry only = admin_entry_at(result, 0);
+        admin_request_set_result(r, action_map_coordinator_error(only.code), only.message);
     }
 }
 
-static void on_response(void *ctx, const struct client_result *from)
+void admin_request_read_rows(struct admin_request *r, const struct admin_result *result)
 {
-    struct admin_request *r = ctx;
+    if (result->code != KAFKA_NONE || !result->has_entries) {
+        admin_request_set_result(r, action_map_coordinator_error(result->code), result->message);
+        return;
+    }
+    r->result.failed = r->failed;
+    FOR_EACH_ITEM(entry, result->entries) {
+        admin_request_add_result(r, *entry);
+    }
+}
+
+struct step_call {
+    struct admin_request *step;
+    admin_request_read_fn *read;
+};
+
+static void on_response(void *ctx, const struct admin_result *from)
+{
+    const struct step_call *call = ctx;
+    struct admin_request *r = call->step;
     r->any_sent = r->any_sent || from->error == ERR_NONE || !from->not_sent;
     r->result.why = "";
     r->result.message = r->message.text;
     if (from->error == ERR_NONE) {
-        (r->read_response != NULL ? r->read_response : read_single_result)(r, from->response);
-    } else if (from->kafka_error == KAFKA_NONE && r->pending == 1 &&
+        call->read(r, from);
+    } else if (from->code == KAFKA_NONE && r->pending == 1 &&
                (r->request_count == 1 || !r->any_sent)) {
         r->result = (struct action_response){
-            .error = from->error, .why = from->error_message, .not_sent = from->not_sent};
+            .error = from->error, .why = from->message, .not_sent = from->not_sent};
     } else {
         /* A failed lookup has a Kafka error code. A transport error gets one, so that it does not
          * hide the results from the other brokers. */
         enum kafka_error code =
             from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
-        code = from->kafka_error != KAFKA_NONE ? from->kafka_error : code;
+        code = from->code != KAFKA_NONE ? from->code : code;
         if (action_error_takes_priority(code, r->result.code)) {
-            admin_request_set_error(
-                r, code, wire_str(from->kafka_error != KAFKA_NONE ? "" : from->error_message));
+            admin_request_set_error(r, code, from->code != KAFKA_NONE ? "" : from->message);
         }
     }
     if (--r->pending > 0) {
@@ -140,21 +145,20 @@ static void on_response(void *ctx, const struct client_result *from)
     admin_request_complete(r);
 }
 
-struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
-                                            const void *body)
+struct admin admin_request_admin_with(struct admin_request *r,
+                                      void (*done)(void *ctx, const struct admin_result *result),
+                                      void *ctx)
 {
-    r->pending++;
-    r->request_count++;
-    r->api_key = api_key;
-    return client_request_of(api_key, body, ADMIN_CLIENT_TIMEOUT_MS, on_response, r);
+    return (struct admin){r->client,        &r->arena,    ADMIN_CLIENT_TIMEOUT_MS,
+                          r->validate_only, .done = done, .ctx = ctx};
 }
 
-void admin_request_send(struct admin_request *r, struct cluster_target to, int16_t api_key,
-                        int16_t max_version, const void *body)
+struct admin admin_request_admin(struct admin_request *r, admin_request_read_fn *read)
 {
-    struct client_request request = admin_request_prepare(r, api_key, body);
-    request.max_version = max_version;
-    admin_client_send(r->client, to, &request);
+    struct step_call call = {r, read != NULL ? read : read_single_result};
+    r->pending++;
+    r->request_count++;
+    return admin_request_admin_with(r, on_response, arena_dup(&r->arena, &call, sizeof call));
 }
 
 void admin_request_free(struct admin_request *r)

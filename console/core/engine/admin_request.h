@@ -1,18 +1,14 @@
-/* Builds and sends Kafka admin requests for console actions, and summarizes each response in a
- * struct action_response.
+/* One step of an action sends its changes with the typed admin client. This module maps the results
+ * to the plan's rows, and summarizes them in a struct action_response.
  *
  * The caller owns the struct admin_request and keeps it at the same address until the `done`
  * callback runs. `done` runs once, asynchronously, unless the client is freed first. */
 #pragma once
 
-#include "common/client/cluster.h"
+#include "console/client/admin/admin.h"
 #include "console/core/engine/action.h"
 
-enum {
-    ADMIN_TIMEOUT_MS = 10000,
-    /* The client waits longer than the broker, so that it receives the broker's timeout error. */
-    ADMIN_CLIENT_TIMEOUT_MS = ADMIN_TIMEOUT_MS + 2000
-};
+struct rest_response;
 
 typedef void admin_request_done_fn(void *ctx, const struct action_response *response);
 
@@ -24,10 +20,10 @@ struct admin_request {
     const struct action_plan *plan;
     struct action_batch batch;
     bool validate_only; /* The broker must check the request without applying it. */
-    /* Reads each response; starts as the kind's read_response(). */
-    void (*read_response)(struct admin_request *r, const void *body);
+    /* Reads each response to action_rest_send(). The kind may set it. */
+    void (*read_response)(struct admin_request *r, const struct rest_response *response);
 
-    struct arena arena; /* For request bodies and `data`. */
+    struct arena arena; /* For requests, results and `data`. */
     void *data;         /* The kind's own state. */
     /* Releases what `data` holds outside the arena, when the step ends or is cancelled. May be
      * NULL. */
@@ -41,63 +37,44 @@ struct admin_request {
     bool any_sent;       /* At least one of them has reached a broker. */
     int request_count;
     struct rest_client *rest; /* Set by action_rest_send(); owned. */
-    int16_t api_key;          /* Of the latest request. */
     struct action_response result;
     struct err_text message;
     admin_request_done_fn *done;
     void *ctx;
 };
 
-/* Declares `name` as a pointer to a new request body with the schema's defaults. */
-#define ADMIN_BODY(r, type, name)                                                                  \
-    struct type *name = arena_alloc(&(r)->arena, sizeof *name);                                    \
-    wire_defaults(&wire_##type, name)
-/* Gives an array in a request body `size` zeroed elements, and evaluates to the first. */
-#define ADMIN_ARRAY(r, array, size) ITEMS_NEW(&(r)->arena, array, size)
-
-/* Appends `value` to the partitions of a topic in `topics`, which must have room. `key` is the
- * member that names a topic. A topic other than the last is added, with room for `size`. */
-#define ADMIN_ADD_PARTITION(r, topics, key, topic, size, value)                                    \
-    do {                                                                                           \
-        if ((topics).count == 0 || !wire_str_is((topics).items[(topics).count - 1].key, topic)) {  \
-            ITEMS_RESERVE(&(r)->arena, (topics).items[(topics).count].partitions, size);           \
-            (topics).items[(topics).count++].key = wire_str(topic);                                \
-        }                                                                                          \
-        __typeof__((topics).items) last = &(topics).items[(topics).count - 1];                     \
-        last->partitions.items[last->partitions.count++] = (value);                                \
-    } while (0)
+/* Records the result of one request that got a response. It may send more requests. */
+typedef void admin_request_read_fn(struct admin_request *r, const struct admin_result *result);
 
 /* Prepares `r` for the rows of `batch`. `plan` must stay valid until `done` runs. */
 void admin_request_init(struct admin_request *r, struct admin_client *client,
                         const struct action_plan *plan, struct action_batch batch,
                         admin_request_done_fn *done, void *ctx);
-/* Sends one Kafka request of any version up to `max_version`. `body` must outlive the request. It
- * may be called several times, also from read_response(). */
-void admin_request_send(struct admin_request *r, struct cluster_target to, int16_t api_key,
-                        int16_t max_version, const void *body);
+/* Returns the argument for exactly one function of the typed client, as in
+ * admin_unregister_broker(admin_request_admin(r, NULL), id). The step ends when all such requests
+ * have been read. With a NULL `read`, the result of the only resource applies to all rows. */
+struct admin admin_request_admin(struct admin_request *r, admin_request_read_fn *read);
+/* Does the same for a step that reads the result itself, and calls admin_request_complete(). */
+struct admin admin_request_admin_with(struct admin_request *r,
+                                      void (*done)(void *ctx, const struct admin_result *result),
+                                      void *ctx);
+/* A `read` function that gives each entry's result to the row of that name and partition. */
+void admin_request_read_rows(struct admin_request *r, const struct admin_result *result);
+
 /* Records one result that applies to all rows. */
-void admin_request_set_result(struct admin_request *r, enum kafka_error code,
-                              struct wire_str message);
+void admin_request_set_result(struct admin_request *r, enum kafka_error code, const char *message);
 /* Records the result of plan->rows[row]. */
 void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_error code,
-                                  struct wire_str message);
-
-/* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
-void admin_request_free(struct admin_request *r);
-
-/* Like admin_request_send(), but returns the request, so that the caller can adjust it. The caller
- * must pass it to admin_client_send(). */
-struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
-                                            const void *body);
+                                  const char *message);
+/* Records the result of the entry's row. An entry that was not requested is ignored. */
+void admin_request_add_result(struct admin_request *r, struct admin_entry entry);
 /* Sets the Kafka error code and message that the action will report. */
-void admin_request_set_error(struct admin_request *r, enum kafka_error code,
-                             struct wire_str message);
-/* Records one partition's result. Partitions that were not requested are ignored. */
-void admin_request_add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
-                              enum kafka_error code, struct wire_str message);
+void admin_request_set_error(struct admin_request *r, enum kafka_error code, const char *message);
 /* Ends a step that has certainly not applied its rows, with the sanitized headline and the advice
  * of the action's outcome. `has_effects` is true if the step may have changed something else. */
 void admin_request_give_up(struct admin_request *r, bool has_effects, const char *headline,
                            const char *advice);
 /* Passes r->result to r->done and releases the request's memory. */
 void admin_request_complete(struct admin_request *r);
+/* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
+void admin_request_free(struct admin_request *r);

@@ -6,6 +6,7 @@
 #include "console/core/engine/intent.h"
 
 #include "common/wire/messages/alter_self_healing.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/health/condition_causes.h"
 #include "console/core/snapshot/healing.h"
 
@@ -77,15 +78,14 @@ int64_t intent_own_rate(const struct model *m, const struct model_goal *g)
 void intent_send(struct admin_request *r, const struct action *a)
 {
     const struct action_healing *request = a->plan.healing;
-    struct alter_self_healing_request *body = arena_alloc(&r->arena, sizeof *body);
-    *body = (struct alter_self_healing_request){.operation = (int8_t)request->operation,
-                                                .trigger = (int8_t)request->trigger,
-                                                .max_bytes_per_second = request->rate,
-                                                .validate_only = r->validate_only};
-    if (request->broker != MODEL_NO_BROKER) {
-        *ADMIN_ARRAY(r, body->broker_ids, 1) = request->broker;
-    }
-    admin_request_send(r, cluster_any(), WIRE_ALTER_SELF_HEALING, INT16_MAX, body);
+    int32_t broker = request->broker;
+    admin_alter_self_healing(
+        admin_request_admin(r, NULL),
+        (struct alter_self_healing_request){.operation = (int8_t)request->operation,
+                                            .trigger = (int8_t)request->trigger,
+                                            .broker_ids = {&broker, broker != MODEL_NO_BROKER},
+                                            .max_bytes_per_second = request->rate,
+                                            .validate_only = r->validate_only});
 }
 
 char *intent_advice(const struct action *a, char out[TEXT_MAX])

@@ -1,7 +1,7 @@
 #include "console/core/engine/replica_dirs.h"
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/alter_replica_log_dirs.h"
+#include "console/client/admin/partitions.h"
 #include "console/core/engine/action_ops.h"
 
 bool replica_dirs_await(struct action_plan *plan, const struct model *m)
@@ -77,62 +77,48 @@ bool replica_dirs_copying(const struct action_row *row, const struct model *m)
     return false;
 }
 
-static void read_response(struct admin_request *r, const void *body)
+static void read_moves(struct admin_request *r, const struct admin_result *result)
 {
-    const struct alter_replica_log_dirs_response *response = body;
-    FOR_EACH_ITEM(t, response->results) {
-        FOR_EACH_ITEM(p, t->partitions) {
-            bool is_remembered = p->error_code == KAFKA_REPLICA_NOT_AVAILABLE;
-            admin_request_add_result(r, t->topic_name, p->partition_index,
-                                     is_remembered ? KAFKA_NONE : p->error_code, WIRE_STR_NULL);
+    FOR_EACH_MUTABLE(entry, result->entries.items, result->entries.count) {
+        if (entry->code == KAFKA_REPLICA_NOT_AVAILABLE) {
+            entry->code = KAFKA_NONE; /* The broker remembers the directory for the new replica. */
         }
+        admin_request_add_result(r, *entry);
     }
     r->result.failed = NULL; /* A row is done only once the snapshot shows all its replicas. */
 }
 
 /* The replicas that one request moves. */
 struct destination {
-    struct destination *next;
     int32_t broker;
-    struct alter_replica_log_dirs_request_dir dir;
+    const char *dir;
+    struct admin_partitions partitions;
 };
-
-static struct destination *get_destination(struct admin_request *r, struct destination **at,
-                                           const struct action_dir_move *move)
-{
-    while (*at != NULL &&
-           ((*at)->broker != move->broker || !wire_str_is((*at)->dir.path, move->to))) {
-        at = &(*at)->next;
-    }
-    if (*at == NULL) {
-        *at = arena_alloc(&r->arena, sizeof **at);
-        (*at)->broker = move->broker;
-        (*at)->dir.path = wire_str(move->to);
-        ITEMS_RESERVE(&r->arena, (*at)->dir.topics, r->batch.to - r->batch.from);
-    }
-    return *at;
-}
 
 void replica_dirs_send(struct admin_request *r)
 {
     struct destination *destinations = NULL;
-    r->read_response = read_response;
+    int count = 0;
     r->partition_count = 0; /* Each replica has a result of its own. */
     for (int i = r->batch.from; i < r->batch.to; i++) {
         const struct action_row *row = &r->plan->rows[i];
         FOR_EACH(move, row->dirs, row->dir_count) {
-            if (move->to != NULL && row->skip_reason == NULL) {
-                struct destination *d = get_destination(r, &destinations, move);
-                ADMIN_ADD_PARTITION(r, d->dir.topics, name, row->topic,
-                                    action_rows_of_topic(r->plan, i), row->partition);
-                r->partition_count++;
+            if (move->to == NULL || row->skip_reason != NULL) {
+                continue;
             }
+            struct destination *d =
+                ARRAY_FIND(each, destinations, count,
+                           each->broker == move->broker && str_equal(each->dir, move->to));
+            if (d == NULL) {
+                d = ARENA_PUSH(&r->arena, destinations, count);
+                *d = (struct destination){.broker = move->broker, .dir = move->to};
+            }
+            ADMIN_ADD_PARTITION(&r->arena, d->partitions, row->topic, row->partition,
+                                .dir = move->to);
+            r->partition_count++;
         }
     }
-    for (const struct destination *d = destinations; d != NULL; d = d->next) {
-        struct alter_replica_log_dirs_request *body = arena_alloc(&r->arena, sizeof *body);
-        *ADMIN_ARRAY(r, body->dirs, 1) = d->dir;
-        admin_request_send(r, cluster_broker(d->broker), WIRE_ALTER_REPLICA_LOG_DIRS, INT16_MAX,
-                           body);
+    FOR_EACH(d, destinations, count) {
+        admin_move_replicas(admin_request_admin(r, read_moves), d->broker, d->partitions);
     }
 }

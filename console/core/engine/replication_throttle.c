@@ -1,10 +1,8 @@
 #include "console/core/engine/replication_throttle.h"
 
-#include "common/wire/messages/incremental_alter_configs.h"
+#include "console/client/admin/configs.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/healing.h"
-
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 
 /* The data of a broker's row. The replication rate is in to_text, and the other in detail. */
 struct broker_change {
@@ -232,26 +230,27 @@ bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t
     return listed;
 }
 
-static void read_response(struct admin_request *r, const void *body)
+static void read_results(struct admin_request *r, const struct admin_result *result, bool of_broker)
 {
-    const struct incremental_alter_configs_response *response = body;
-    FOR_EACH_ITEM(one, response->responses) {
+    FOR_EACH_ITEM(entry, result->entries) {
         for (int k = 0; k < r->plan->row_count; k++) {
             const struct action_row *row = &r->plan->rows[k];
-            if ((one->resource_type == RESOURCE_BROKER) == throttle_row_is_broker(row) &&
-                wire_str_is(one->resource_name, row->topic)) {
-                admin_request_add_row_result(r, k, one->error_code, one->error_message);
+            if (of_broker == throttle_row_is_broker(row) && str_equal(entry->name, row->topic)) {
+                admin_request_add_row_result(r, k, entry->code, entry->message);
             }
         }
     }
 }
 
-static void add_config(struct incremental_alter_configs_request_resource *to, const char *name,
-                       const char *value)
+/* A topic may be named like a broker. */
+static void read_broker(struct admin_request *r, const struct admin_result *result)
 {
-    to->configs.items[to->configs.count].name = wire_str(name);
-    to->configs.items[to->configs.count].config_operation = value == NULL ? DELETE : SET;
-    to->configs.items[to->configs.count++].value = wire_str(value);
+    read_results(r, result, true);
+}
+
+static void read_topics(struct admin_request *r, const struct admin_result *result)
+{
+    read_results(r, result, false);
 }
 
 /* Sends the leader and follower configs of `count` rows, which are one broker or all topics. */
@@ -262,30 +261,27 @@ static void send_rows(struct admin_request *r, const struct action_row *rows, in
         {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}};
     bool broker = throttle_row_is_broker(rows);
     const struct broker_change *change = rows->data;
-    struct incremental_alter_configs_request *body = arena_alloc(&r->arena, sizeof *body);
-    ITEMS_NEW(&r->arena, body->resources, count);
+    struct resource_change *resources = arena_array(&r->arena, (size_t)count, sizeof *resources);
     for (int i = 0; i < count; i++) {
-        struct incremental_alter_configs_request_resource *to = &body->resources.items[i];
-        to->resource_type = broker ? RESOURCE_BROKER : RESOURCE_TOPIC;
-        to->resource_name = wire_str(rows[i].topic);
-        ITEMS_RESERVE(&r->arena, to->configs, THROTTLE_SIDES + 1);
+        resources[i].name = rows[i].topic;
         for (int side = 0; side < THROTTLE_SIDES && (!broker || change->sets_rates); side++) {
-            add_config(to, names[broker][side],
-                       broker || side == THROTTLE_LEADER ? rows[i].to_text : rows[i].detail);
+            *PUSH_ITEM(&r->arena, resources[i].configs) = (struct config_change){
+                names[broker][side],
+                broker || side == THROTTLE_LEADER ? rows[i].to_text : rows[i].detail};
         }
         if (broker && change->sets_dir_rate) {
-            add_config(to, DIR_MOVE_THROTTLE_CONFIG, rows[i].detail);
+            *PUSH_ITEM(&r->arena, resources[i].configs) =
+                (struct config_change){DIR_MOVE_THROTTLE_CONFIG, rows[i].detail};
         }
     }
-    admin_request_send(r, broker ? cluster_broker(change->broker) : cluster_any(),
-                       WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, body);
+    admin_alter_configs(admin_request_admin(r, broker ? read_broker : read_topics),
+                        broker ? CONFIG_RESOURCE_BROKER : CONFIG_RESOURCE_TOPIC, resources, count);
 }
 
 void throttle_send(struct admin_request *r, const struct action *a)
 {
     int i = 0;
     (void)a;
-    r->read_response = read_response;
     for (; i < r->plan->row_count && throttle_row_is_broker(&r->plan->rows[i]); i++) {
         send_rows(r, &r->plan->rows[i], 1);
     }

@@ -8,13 +8,13 @@
 #include "console/core/executor/action_executor.h"
 
 #include "console/base/clock.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/topics.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/partition_requests.h"
 #include "console/core/engine/replication_throttle.h"
 
-enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
+enum { METADATA_TIMEOUT_MS = 10000 };
 
 void executor_init(struct executor *executor, struct change_journal *journal,
                    struct admin_client *client, struct action *action,
@@ -53,20 +53,20 @@ static void send_step(struct executor *executor)
     admin_request_start(&executor->request, executor->client, a, false, on_response, executor);
 }
 
-static void on_cluster_id(void *ctx, const struct client_result *from)
+static void on_cluster_id(void *ctx, const struct admin_result *from)
 {
     struct executor *executor = ctx;
     char why[TEXT_MAX] = "";
-    const struct metadata_response *r = from->response;
+    const char *id = ((const struct admin_metadata *)from)->cluster_id;
     const char *wanted = executor->action->cluster_id;
-    bool has_id = from->error == ERR_NONE && r->cluster_id.size > 0;
+    bool has_id = from->error == ERR_NONE && id[0] != '\0';
     if (executor->ended) {
         return;
     }
     /* Send the request if the cluster id matches, or if the broker is too old to report one. */
     if ((from->not_sent && from->error == ERR_UNSUPPORTED) ||
         (from->error == ERR_NONE && !has_id) ||
-        (has_id && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
+        (has_id && (wanted[0] == '\0' || strcmp(id, wanted) == 0))) {
         send_step(executor);
         return;
     }
@@ -74,7 +74,7 @@ static void on_cluster_id(void *ctx, const struct client_result *from)
         text_add(why, "bootstrap address %s now points to a different cluster",
                  TEXT_SAFE(executor->action->bootstrap));
     } else {
-        text_add(why, "%s", from->error_message);
+        text_add(why, "%s", from->message);
     }
     on_response(executor,
                 &(struct action_response){.error = ERR_REFUSED, .why = why, .not_sent = true});
@@ -82,14 +82,10 @@ static void on_cluster_id(void *ctx, const struct client_result *from)
 
 static void check_cluster_id(struct executor *executor)
 {
-    /* Request metadata for no topics, because only the cluster id is needed. */
-    wire_defaults(&wire_metadata_request, &executor->metadata);
-    struct client_request r =
-        client_request_of(WIRE_METADATA, &executor->metadata,
-                          MAX(METADATA_TIMEOUT_MS, executor->timeout_ms), on_cluster_id, executor);
-    r.min_version = WITH_CLUSTER_ID;
-    r.max_version = INT16_MAX;
-    admin_client_send(executor->client, cluster_any(), &r);
+    arena_free(&executor->arena);
+    admin_list_brokers((struct admin){executor->client, &executor->arena,
+                                      MAX(METADATA_TIMEOUT_MS, executor->timeout_ms),
+                                      .done = on_cluster_id, .ctx = executor});
     action_sent(executor->action);
 }
 
@@ -138,4 +134,5 @@ void executor_free(struct executor *executor)
 {
     admin_request_free(&executor->request);
     action_query_free(executor->query);
+    arena_free(&executor->arena);
 }

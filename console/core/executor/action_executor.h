@@ -2,7 +2,6 @@
  * journal, then sends it to the cluster. */
 #pragma once
 
-#include "common/wire/messages/metadata.h"
 #include "console/core/engine/admin_request.h"
 
 struct executor {
@@ -11,7 +10,7 @@ struct executor {
     struct action *action;
     void (*callback)(void *ctx, const struct action_response *response);
     void *ctx;
-    struct metadata_request metadata;
+    struct arena arena; /* Holds the check of the cluster id. */
     bool ended;
     struct admin_request request;
     struct action_query *query; /* The query in flight, or NULL. */

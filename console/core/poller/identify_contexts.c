@@ -5,8 +5,8 @@
 
 #include "common/base/config.h"
 #include "common/secrets/read_file.h"
-#include "common/wire/messages/metadata.h"
 #include "console/base/state_directory.h"
+#include "console/client/admin/topics.h"
 #include "console/client/admin_client.h"
 #include "console/client/config/connection_options.h"
 #include "console/core/poller/session.h"
@@ -15,7 +15,7 @@ struct lookup {
     struct target target;
     struct context context;
     struct admin_client *client;
-    struct metadata_request request; /* It names no topics. */
+    struct arena arena;
     struct err_text error;
     struct session *session;
     int *pending;
@@ -71,11 +71,10 @@ void identify_contexts_remember(const struct target *t, const char *cluster_id)
     }
 }
 
-static void on_metadata(void *ctx, const struct client_result *result)
+static void on_metadata(void *ctx, const struct admin_result *result)
 {
     struct lookup *l = ctx;
-    err_set(&l->error, "%s",
-            result->error == ERR_NONE ? "it reports no id" : result->error_message);
+    err_set(&l->error, "%s", result->error == ERR_NONE ? "it reports no id" : result->message);
     if (--*l->pending == 0) {
         session_stop(l->session);
     }
@@ -96,10 +95,9 @@ static void start_lookup(struct lookup *l)
                              &l->client, &l->error);
     }
     if (e == ERR_NONE) {
-        struct client_request request =
-            client_request_of(WIRE_METADATA, &l->request, IDENTIFY_CONTEXTS_MS, on_metadata, l);
         ++*l->pending;
-        admin_client_send(l->client, cluster_any(), &request);
+        admin_list_brokers((struct admin){l->client, &l->arena, IDENTIFY_CONTEXTS_MS,
+                                          .done = on_metadata, .ctx = l});
     }
 }
 
@@ -111,6 +109,7 @@ static char *finish_lookup(struct lookup *l)
     char *copy = id == NULL ? NULL : mem_strdup(id);
     identify_contexts_remember(&l->target, id);
     admin_client_free(l->client);
+    arena_free(&l->arena);
     return copy;
 }
 

@@ -8,38 +8,10 @@
 #include "common/wire/reflection.h"
 #include "common/wire/stored_rows.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/call.h"
 #include "console/core/text/security_syntax.h"
 
 enum { MAX_CATALOG_BYTES = 512 << 20 };
-
-void *restore_api_copy_response(int16_t api_key, const void *response, struct arena *arena,
-                                struct err_text *error)
-{
-    const struct wire_api *api = wire_api_of(api_key);
-    struct wire_value copy =
-        wire_value_of(api->response, 0, arena_alloc(arena, wire_message_size(api->response)));
-    wire_value_copy(copy, wire_value_view(api->response, 0, response), arena);
-    enum kafka_error code = *(enum kafka_error *)wire_value_field(copy, "error_code").at;
-    const char *message =
-        wire_str_dup(arena, wire_value_name(wire_value_field(copy, "error_message")));
-    if (code != KAFKA_NONE) {
-        err_set(error, "%s: %s", message != NULL ? message : api->name, kafka_error_name(code));
-    }
-    return code == KAFKA_NONE ? copy.at : NULL;
-}
-
-void restore_api_explain_failure(int16_t api_key, const struct client_result *result,
-                                 struct err_text *error)
-{
-    bool lacks_api = result->error == ERR_UNSUPPORTED && api_key >= WIRE_DESCRIBE_BACKUP;
-    const char *remedy =
-        api_key == WIRE_LIST_BLOCKED_PRINCIPALS
-            ? "; Apache Kafka cannot block users; use `acl create --deny`"
-        : api_key == WIRE_LIST_ADOPTABLE ? "; Apache Kafka cannot adopt topics; upgrade that broker"
-        : api_key == WIRE_PURGE_BACKUP   ? "; Apache Kafka cannot purge backups; upgrade every node"
-                                         : "; Apache Kafka cannot restore or undelete topics";
-    err_set(error, "%s%s", result->error_message, lacks_api ? remedy : "");
-}
 
 #define CATALOG_ADD(c, array, ...) (*PUSH_ITEM((c)->arena, array) = (__VA_ARGS__))
 
@@ -307,9 +279,9 @@ static enum backup_section next_section(struct catalog *c)
     return next_cluster_section(c);
 }
 
-bool catalog_advance(struct catalog *c, const void *response)
+bool catalog_advance(struct catalog *c, const struct admin_result *result)
 {
-    if (response == NULL) {
+    if (result == NULL) {
         c->request.key_prefix = wire_str(c->options.key_prefix);
         c->request.at_ms = c->options.at_ms;
         c->request.lists_points = c->options.lists_points;
@@ -318,11 +290,11 @@ bool catalog_advance(struct catalog *c, const void *response)
         c->checkpoint.limiting_cut = -1;
         return true;
     }
-    const struct describe_backup_response *page =
-        restore_api_copy_response(WIRE_DESCRIBE_BACKUP, response, c->arena, &c->error);
-    if (page == NULL) {
+    if (!admin_check(result, &c->error)) {
         return false;
     }
+    const struct describe_backup_response *page =
+        admin_call_copy(result->api->response, result->response, c->arena);
     collect_page(c, page);
     c->request.cursor = page->next_cursor < 0 ? 0 : page->next_cursor;
     if (c->arena->used_bytes > MAX_CATALOG_BYTES) {

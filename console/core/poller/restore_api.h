@@ -1,14 +1,12 @@
 /* The client's side of the private APIs for backups and deleted topics. It does no I/O. */
 #pragma once
 
-#include "common/client/conn.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/restore.h"
 #include "console/base/text_format.h"
+#include "console/client/admin/admin.h"
 #include "console/core/snapshot/model.h"
 #include "console/core/text/topic_access.h"
-
-enum { RESTORE_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
 
 /* Without a pattern, the catalog has the partitions of all topics if there are at most this many.
  */
@@ -35,14 +33,6 @@ struct restore_options {
     bool allows_loss;
     bool purges_unheld;
 };
-
-/* Returns a copy in `arena` of a response that has error_code and error_message. If it reports an
- * error, returns NULL and sets `error`. */
-void *restore_api_copy_response(int16_t api_key, const void *response, struct arena *arena,
-                                struct err_text *error);
-/* Describes a request that got no response, with the remedy if the broker lacks a private API. */
-void restore_api_explain_failure(int16_t api_key, const struct client_result *result,
-                                 struct err_text *error);
 
 struct catalog_partition {
     struct describe_backup_response_partition is;
@@ -107,9 +97,9 @@ struct catalog {
     int current_topic;
 };
 
-/* Takes the response to c->request, or NULL at first. Returns true if c->request must be sent next.
+/* Takes the result of c->request, or NULL at first. Returns true if c->request must be sent next.
  * Otherwise the catalog is complete, unless c->error is set. */
-bool catalog_advance(struct catalog *c, const void *response);
+bool catalog_advance(struct catalog *c, const struct admin_result *result);
 /* Returns true if the backup has its cluster's defaults, policies and blocked users. */
 bool catalog_has_settings(const struct catalog *c);
 /* Appends a sanitized text such as "cluster ID, described at TIME", and returns `out`. */

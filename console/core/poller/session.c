@@ -138,30 +138,3 @@ void session_stop(struct session *s)
 {
     uv_stop(&s->loop);
 }
-
-struct pending_call {
-    struct session *session;
-    struct client_request request;
-    bool is_done;
-};
-
-static void on_response(void *ctx, const struct client_result *result)
-{
-    struct pending_call *call = ctx;
-    call->request.done(call->request.ctx, result);
-    call->is_done = true;
-    session_stop(call->session);
-}
-
-void session_call(struct session *s, struct cluster_target to, struct client_request request)
-{
-    struct pending_call call = {s, request, false};
-    ASSERT(request.body != NULL); /* A function that builds the body would get the wrong ctx. */
-    request.done = on_response;
-    request.ctx = &call;
-    uv_update_time(&s->loop); /* The timeout starts now, not when the loop last ran. */
-    admin_client_send(s->client, to, &request);
-    while (!call.is_done) {
-        session_run(s);
-    }
-}

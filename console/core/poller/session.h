@@ -1,8 +1,8 @@
 /* A session owns an event loop and what a command runs on it: an admin client, a poller, a deadline
  * and signal handlers. Each of the four is optional. Main thread only.
  *
- * Callbacks run only inside session_run() and session_call(). A command may open several sessions,
- * but the requests of one can time out while another runs. */
+ * Callbacks run only inside session_run(), and inside a function of the typed client that waits. A
+ * command may open several sessions, but the requests of one can time out while another runs. */
 #pragma once
 
 #include <uv.h>
@@ -65,5 +65,3 @@ void session_release_signal(struct session *s, int number);
 void session_run(struct session *s);
 /* The current iteration of the loop finishes, so other callbacks may still run. */
 void session_stop(struct session *s);
-/* Sends a request with s->client, and runs the loop until its `done` callback has returned. */
-void session_call(struct session *s, struct cluster_target to, struct client_request request);

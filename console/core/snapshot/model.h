@@ -16,6 +16,7 @@
 #pragma once
 
 #include "common/base/uuid.h"
+#include "console/base/config_resource.h"
 #include "console/base/sentinels.h"
 #include "console/base/sparkline.h"
 
@@ -583,15 +584,6 @@ enum model_health {
     MODEL_HEALTH_OK,
     MODEL_HEALTH_WARNING,
     MODEL_HEALTH_CRITICAL
-};
-
-/* The wire values of Kafka's ConfigResource.Type. */
-enum config_resource {
-    CONFIG_RESOURCE_TOPIC = 2,
-    CONFIG_RESOURCE_BROKER = 4,
-    CONFIG_RESOURCE_LOGGERS = 8,
-    CONFIG_RESOURCE_SUBSCRIPTION = 16, /* To client metrics (KIP-714). */
-    CONFIG_RESOURCE_GROUP = 32
 };
 
 /* One config entry of a topic, broker or group, or the level of one logger. */

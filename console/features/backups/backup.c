@@ -10,12 +10,12 @@
 #include <fnmatch.h>
 
 #include "common/wire/backup.h"
-#include "common/wire/messages/describe_backup.h"
 #include "common/wire/messages/restore_topic.h"
 #include "common/wire/messages/take_over_topic.h"
-#include "common/wire/reflection.h"
 #include "console/base/time_format.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/call.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/backups/backup_groups.h"
@@ -23,6 +23,7 @@
 #include "console/features/backups/kinds.h"
 #include "console/features/backups/restore_cluster.h"
 #include "console/features/backups/restore_effects.h"
+#include "console/features/settings/config_list.h"
 
 struct backup_spec {
     struct catalog catalog;
@@ -79,15 +80,11 @@ static bool begin_plan(struct action_plan *plan, const struct action_spec *spec,
     return is_read;
 }
 
-static void read_catalog(struct action_query *q, const void *response, void *item)
+static void read_catalog(struct action_query *q, const struct admin_result *result, void *item)
 {
     struct catalog *c = item;
-    if (catalog_advance(c, response)) {
-        /* The request can outlive the action, which owns the catalog. */
-        struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
-        wire_value_copy(wire_value_of(&wire_describe_backup_request, 0, body),
-                        wire_value_view(&wire_describe_backup_request, 0, &c->request), &q->arena);
-        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_catalog, c);
+    if (catalog_advance(c, result)) {
+        admin_describe_backup(action_query_admin(q, read_catalog, c), c->request);
     } else if (c->error.text[0] == '\0') {
         restore_cluster_query(q, c);
     }
@@ -280,11 +277,10 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 struct step {
     const struct action_spec *spec;
     int to;
-    int16_t api_key;
 };
 
-static const void *build_restore(struct admin_request *r, const struct backup_spec *s,
-                                 const struct action_row *row)
+static void send_restore(struct admin admin, const struct backup_spec *s,
+                         const struct action_row *row)
 {
     const struct catalog *c = &s->catalog;
     struct restore_topic_request body = {wire_str(c->key_prefix),
@@ -298,10 +294,10 @@ static const void *build_restore(struct admin_request *r, const struct backup_sp
                                          .checkpoint_id = c->checkpoint.checkpoint_id,
                                          .borrow = c->options.borrows,
                                          .with_defaults = c->options.with_defaults,
-                                         .validate_only = r->validate_only};
+                                         .validate_only = admin.validate_only};
     const struct catalog_topic *t = row->data;
     struct restore_topic_request_config *next =
-        ADMIN_ARRAY(r, body.configs, s->configs.count + t->overrides.count);
+        ITEMS_NEW(admin.arena, body.configs, s->configs.count + t->overrides.count);
     FOR_EACH_ITEM(config, c->request.configs) {
         *next++ = (struct restore_topic_request_config){config->name, config->value};
     }
@@ -309,46 +305,42 @@ static const void *build_restore(struct admin_request *r, const struct backup_sp
     FOR_EACH_ITEM(config, t->overrides) {
         *next++ = (struct restore_topic_request_config){config->name, config->value};
     }
-    return arena_dup(&r->arena, &body, sizeof body);
+    /* A broker that has only version 0 ignores the options. */
+    ADMIN_CALL(admin, restore_topic, &body, .min_version = 1, .reads_store = true);
 }
+
+static admin_request_read_fn read_step;
 
 static void send_step(struct admin_request *r, struct step *s)
 {
     const struct action_row *rows = r->plan->rows;
+    struct admin admin = admin_request_admin(r, read_step);
     int from = s->to++;
     if (rows[from].detail == NULL) {
-        s->api_key = restore_cluster_send(r, from, &s->to);
+        s->to = restore_cluster_send(admin, r->plan, from);
         return;
     }
     while (s->to < r->plan->row_count && rows[s->to].joins_previous) {
         s->to++;
     }
     struct take_over_topic_request take_over = {wire_str(rows[from].detail)};
-    bool restores = s->spec->ops == &action_backup_restore;
-    s->api_key = restores ? WIRE_RESTORE_TOPIC : WIRE_TAKE_OVER_TOPIC;
-    struct client_request request =
-        admin_request_prepare(r, s->api_key,
-                              restores ? build_restore(r, s->spec->data, &rows[from])
-                                       : arena_dup(&r->arena, &take_over, sizeof take_over));
-    request.timeout_ms = RESTORE_TIMEOUT_MS;
-    request.min_version = restores; /* A broker that has only version 0 ignores the options. */
-    admin_client_send(r->client, cluster_any(), &request);
+    admin.timeout_ms = ADMIN_STORE_TIMEOUT_MS;
+    if (s->spec->ops == &action_backup_restore) {
+        send_restore(admin, s->spec->data, &rows[from]);
+    } else {
+        ADMIN_CALL(admin, take_over_topic, &take_over);
+    }
 }
 
-static void read_step(struct admin_request *r, const void *body)
+static void read_step(struct admin_request *r, const struct admin_result *result)
 {
     struct step *s = r->data;
-    const struct restore_topic_response *restored = body;
-    const struct take_over_topic_response *taken = body;
     int from = r->result_count;
     for (int i = from; i < s->to; i++) {
-        struct resource_result result =
-            s->api_key == WIRE_RESTORE_TOPIC
-                ? (struct resource_result){restored->error_code, restored->error_message}
-            : s->api_key == WIRE_TAKE_OVER_TOPIC
-                ? (struct resource_result){taken->error_code, taken->error_message}
-                : restore_cluster_result(s->api_key, body, i - from);
-        admin_request_add_row_result(r, i, result.code, result.message);
+        /* Only ACLs have a result each. */
+        struct admin_entry entry =
+            admin_entry_at(result, result->api->key == WIRE_CREATE_ACLS ? i - from : 0);
+        admin_request_add_row_result(r, i, entry.code, entry.message);
     }
     /* Only topics follow a failed one, because a policy could refuse its next attempt. */
     if (s->to < r->plan->row_count &&
@@ -482,9 +474,8 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
 
 #define FOLLOWED                                                                                   \
     .data_size = sizeof(struct backup_spec), .parse = parse, .reads.poll_scope = poll_scope,       \
-    .reads.is_fresh = is_fresh, .preview.row = format_row, .send = send_steps,                     \
-    .read_response = read_step, .verify = verify, .outcome.done = done,                            \
-    .outcome.unknown = "The command can be repeated safely."
+    .reads.is_fresh = is_fresh, .preview.row = format_row, .send = send_steps, .verify = verify,   \
+    .outcome.done = done, .outcome.unknown = "The command can be repeated safely."
 
 const struct action_ops action_backup_restore = {
     FOLLOWED,

@@ -10,6 +10,8 @@
 #include "common/wire/messages/claim_prefix.h"
 #include "common/wire/messages/describe_backup.h"
 #include "common/wire/store_lease.h"
+#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/features/backups/kinds.h"
 
@@ -24,12 +26,11 @@ struct claim_query {
 };
 
 /* A response with an error of the store still has the lease and the key prefix. */
-static struct describe_backup_response *copy_page(struct action_query *q,
-                                                  const struct describe_backup_response *response)
+static struct describe_backup_response *check_page(struct action_query *q,
+                                                   const struct admin_result *result)
 {
-    struct describe_backup_response page = *response;
-    page.error_code = page.error_code == KAFKA_KAFKA_STORAGE_ERROR ? KAFKA_NONE : page.error_code;
-    return restore_api_copy_response(WIRE_DESCRIBE_BACKUP, &page, &q->arena, &q->error);
+    bool is_usable = result->code == KAFKA_KAFKA_STORAGE_ERROR || admin_check(result, &q->error);
+    return is_usable ? result->response : NULL;
 }
 
 static const char *find_store_error(const struct describe_backup_response *page,
@@ -38,11 +39,11 @@ static const char *find_store_error(const struct describe_backup_response *page,
     return page->error_message.size > 0 ? wire_str_dup(arena, page->error_message) : NULL;
 }
 
-static void read_owner(struct action_query *q, const void *response, void *item)
+static void read_owner(struct action_query *q, const struct admin_result *result, void *item)
 {
     struct describe_backup_request *body = item;
     struct claim_query *found = q->data;
-    const struct describe_backup_response *page = copy_page(q, response);
+    const struct describe_backup_response *page = check_page(q, result);
     if (page == NULL) {
         return;
     }
@@ -51,7 +52,7 @@ static void read_owner(struct action_query *q, const void *response, void *item)
     found->owner = ARRAY_FIND(each, page->clusters.items, page->clusters.count, each->is_owner);
     if (page->next_cursor > body->cursor && found->owner == NULL) {
         body->cursor = page->next_cursor;
-        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
+        admin_describe_backup(action_query_admin(q, read_owner, body), *body);
     }
 }
 
@@ -61,7 +62,7 @@ static void query_owner(struct action_query *q, UNUSED const struct action_spec 
     struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
     body->key_prefix = WIRE_STR_NULL;
     q->data = arena_alloc(&q->arena, sizeof(struct claim_query));
-    action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
+    admin_describe_backup(action_query_admin(q, read_owner, body), *body);
 }
 
 static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
@@ -92,8 +93,9 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
 
 static void send_claim(struct admin_request *r, UNUSED const struct action *a)
 {
-    static const struct claim_prefix_request body;
-    admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 0, &body);
+    struct claim_prefix_request body = {};
+    ADMIN_CALL(admin_request_admin(r, NULL), claim_prefix, &body, .below_version = 1,
+               .reads_store = true);
 }
 
 static bool verify_claim(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
@@ -119,18 +121,18 @@ const struct action_ops action_backup_claim = {
 };
 
 /* Sets q->data to the first page of the catalog, which has the cluster's key prefix. */
-static void read_prefix(struct action_query *q, const void *response, UNUSED void *item)
+static void read_prefix(struct action_query *q, const struct admin_result *result,
+                        UNUSED void *item)
 {
-    q->data = copy_page(q, response);
+    q->data = check_page(q, result);
 }
 
 static void query_prefix(struct action_query *q, UNUSED const struct action_spec *spec,
                          UNUSED const struct model *m)
 {
-    struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
-    body->key_prefix = WIRE_STR_NULL;
-    body->cursor = INT32_MAX; /* No description has to be readable. */
-    action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_prefix, NULL);
+    /* With this cursor, no description has to be readable. */
+    struct describe_backup_request body = {.key_prefix = WIRE_STR_NULL, .cursor = INT32_MAX};
+    admin_describe_backup(action_query_admin(q, read_prefix, NULL), body);
 }
 
 static bool plan_fork(struct action_plan *plan, const struct action_spec *spec,
@@ -159,19 +161,18 @@ static bool plan_fork(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-static void send_fork(struct admin_request *r, const struct action *a)
+static void read_fork(struct admin_request *r, const struct admin_result *result)
 {
-    static const struct claim_prefix_request body = {.forks = true};
-    r->data = a->spec.data;
-    admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 1, &body);
+    const struct claim_prefix_response *response = result->response;
+    text_format(((struct fork_result *)r->data)->key_prefix, "%s", response->key_prefix.data);
+    admin_request_add_row_result(r, 0, result->code, result->message);
 }
 
-static void read_fork(struct admin_request *r, const void *body)
+static void send_fork(struct admin_request *r, const struct action *a)
 {
-    const struct claim_prefix_response *response = body;
-    text_format(((struct fork_result *)r->data)->key_prefix, "%.*s",
-                MAX(response->key_prefix.size, 0), response->key_prefix.data);
-    admin_request_add_row_result(r, 0, response->error_code, response->error_message);
+    struct claim_prefix_request body = {.forks = true};
+    r->data = a->spec.data;
+    ADMIN_CALL(admin_request_admin(r, read_fork), claim_prefix, &body, .reads_store = true);
 }
 
 static bool verify_fork(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
@@ -199,7 +200,6 @@ const struct action_ops action_backup_fork = {
     .reads.store = true,
     .plan = plan_fork,
     .send = send_fork,
-    .read_response = read_fork,
     .verify = verify_fork,
     .outcome.state_label = "key prefix",
     .outcome.done = report_fork,

@@ -2,58 +2,40 @@
 
 #include "common/wire/messages/list_blocked_principals.h"
 #include "common/wire/messages/list_deleted_topics.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/app/output/list_options.h"
-#include "console/core/poller/session.h"
 #include "console/core/term/column.h"
 #include "console/features/backups/facts.h"
 
 struct backup_listing {
     struct arena arena;
-    struct catalog catalog; /* Its error is that of the whole listing. */
-    const void *response;   /* Of a listing that takes one request. */
-    int16_t api_key;
-    bool continues;
+    struct catalog catalog;
     struct table table;
 };
 
-static void on_listed(void *ctx, const struct client_result *result)
+/* Returns the exit status. */
+static int report_error(const struct err_text *error)
 {
-    struct backup_listing *l = ctx;
-    l->continues = false;
-    if (result->response == NULL) {
-        restore_api_explain_failure(l->api_key, result, &l->catalog.error);
-    } else if (l->api_key != WIRE_DESCRIBE_BACKUP) {
-        l->response =
-            restore_api_copy_response(l->api_key, result->response, &l->arena, &l->catalog.error);
-    } else {
-        l->continues = catalog_advance(&l->catalog, result->response);
-    }
+    fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(error->text));
+    return 3;
 }
 
-/* Sends the first request and those that follow from it. Returns false after printing an error. */
-static bool read_listing(struct backup_listing *l, const struct options *o, const void *first,
-                         const struct field_table *fields)
+/* Returns false, with c->error, on failure. */
+static bool read_catalog(const struct options *o, struct catalog *c)
 {
-    struct session session;
-    struct err_text error;
-    session_open(&session, NULL, NULL);
-    if (session_connect(&session, &o->target, &error) == ERR_NONE) {
-        session_call(&session, cluster_any(),
-                     client_request_of(l->api_key, first, o->timeout_ms, on_listed, l));
-        while (l->continues) {
-            session_call(&session, cluster_any(),
-                         client_request_of(l->api_key, &l->catalog.request,
-                                           o->has_timeout ? o->timeout_ms : RESTORE_TIMEOUT_MS,
-                                           on_listed, l));
-        }
-        error = l->catalog.error;
+    LOCAL_ADMIN(connection, &o->target, o->timeout_ms);
+    struct admin admin = connection;
+    for (bool continues = catalog_advance(c, NULL); continues;) {
+        LOCAL_ARENA(page);
+        admin.arena = &page;
+        continues = catalog_advance(c, admin_describe_backup(admin, c->request));
+        admin.timeout_ms = o->has_timeout ? o->timeout_ms : ADMIN_STORE_TIMEOUT_MS;
     }
-    session_close(&session);
-    if (error.text[0] != '\0') {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(error.text));
-        arena_free(&l->arena);
-        return false;
-    }
+    return c->error.text[0] == '\0';
+}
+
+static void begin_table(struct backup_listing *l, const struct field_table *fields)
+{
     struct column *columns = arena_array(&l->arena, TABLE_MAX_COLUMNS, sizeof *columns);
     int count = 0;
     for (const struct field *f = fields->rows; f->kind != FIELD_END; f++) {
@@ -64,7 +46,6 @@ static bool read_listing(struct backup_listing *l, const struct options *o, cons
     table_init(&l->table, columns, count);
     l->table.fields = fields;
     table_begin(&l->table);
-    return true;
 }
 
 /* Also frees the listing. */
@@ -127,7 +108,7 @@ static bool list_topic(struct backup_listing *l, const struct catalog_topic *t)
 
 int backup_list_run(const struct options *o)
 {
-    struct backup_listing l = {.api_key = WIRE_DESCRIBE_BACKUP};
+    struct backup_listing l = {0};
     struct catalog *c = &l.catalog;
     *c = (struct catalog){&l.arena, o->restore, .patterns = o->words, o->word_count};
     if ((c->options.verifies || c->options.lists_points) && c->pattern_count == 0) {
@@ -135,13 +116,13 @@ int backup_list_run(const struct options *o)
         c->patterns = &everything;
         c->pattern_count = 1;
     }
-    (void)catalog_advance(c, NULL);
-    if (!read_listing(&l, o, &c->request,
-                      c->options.lists_points ? &catalog_point_fields
-                      : c->pattern_count > 0  ? &catalog_partition_fields
-                                              : &catalog_topic_fields)) {
-        return 3;
+    if (!read_catalog(o, c)) {
+        arena_free(&l.arena);
+        return report_error(&c->error);
     }
+    begin_table(&l, c->options.lists_points ? &catalog_point_fields
+                    : c->pattern_count > 0  ? &catalog_partition_fields
+                                            : &catalog_topic_fields);
     bool has_problem = c->problems.count > 0;
     FOR_EACH_ITEM(one, c->clusters) {
         fprintf(o->format == FORMAT_TABLE ? stdout : stderr,
@@ -167,14 +148,17 @@ int backup_list_run(const struct options *o)
 
 int backup_list_deleted_topics(const struct options *o)
 {
-    struct backup_listing l = {.api_key = WIRE_LIST_DELETED_TOPICS};
-    if (!read_listing(&l, o,
-                      &(struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true,
-                                                            .includes_purges = true},
-                      &held_topic_fields)) {
-        return 3;
+    struct backup_listing l = {0};
+    struct err_text error;
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    const struct admin_result *result = admin_list_deleted_topics(
+        admin, (struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true,
+                                                    .includes_purges = true});
+    if (!admin_check(result, &error)) {
+        return report_error(&error);
     }
-    const struct list_deleted_topics_response *held = l.response;
+    begin_table(&l, &held_topic_fields);
+    const struct list_deleted_topics_response *held = result->response;
     FOR_EACH_ITEM(t, held->topics) {
         table_add(&l.table, (struct row){{"", 0}, t, NULL});
     }
@@ -183,11 +167,15 @@ int backup_list_deleted_topics(const struct options *o)
 
 int backup_list_blocked_users(const struct options *o)
 {
-    struct backup_listing l = {.api_key = WIRE_LIST_BLOCKED_PRINCIPALS};
-    if (!read_listing(&l, o, &(struct list_blocked_principals_request){0}, &blocked_user_fields)) {
-        return 3;
+    struct backup_listing l = {0};
+    struct err_text error;
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    const struct admin_result *result = admin_list_blocked_users(admin);
+    if (!admin_check(result, &error)) {
+        return report_error(&error);
     }
-    const struct list_blocked_principals_response *list = l.response;
+    begin_table(&l, &blocked_user_fields);
+    const struct list_blocked_principals_response *list = result->response;
     FOR_EACH_ITEM(p, list->principals) {
         table_add(&l.table, (struct row){{"", 0}, p, NULL});
     }

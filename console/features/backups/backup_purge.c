@@ -7,6 +7,8 @@
  * action then fails, and names it. */
 #include "common/wire/messages/purge_backup.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/record_loss.h"
@@ -14,7 +16,6 @@
 
 struct purge_query {
     struct catalog catalog;
-    struct purge_backup_request request;
     const struct purge_backup_response *response;
     const char *topic_id;
 };
@@ -29,19 +30,19 @@ static int64_t purge_before_ms(const struct action_spec *spec)
     return spec->restore.before_ms > 0 ? spec->restore.before_ms : INT64_MAX;
 }
 
-static void read_points(struct action_query *q, const void *response, void *item)
+static void read_points(struct action_query *q, const struct admin_result *result, void *item)
 {
     struct catalog *c = item;
-    if (catalog_advance(c, response)) {
-        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, &c->request, read_points, c);
+    if (catalog_advance(c, result)) {
+        admin_describe_backup(action_query_admin(q, read_points, c), c->request);
     }
     q->error = c->error;
 }
 
-static void read_validation(struct action_query *q, const void *response, void *item)
+static void read_validation(struct action_query *q, const struct admin_result *result, void *item)
 {
     struct purge_query *p = item;
-    p->response = restore_api_copy_response(WIRE_PURGE_BACKUP, response, &q->arena, &q->error);
+    action_query_store(q, result, &p->response);
     if (p->response != NULL) {
         read_points(q, NULL, &p->catalog);
     }
@@ -59,14 +60,15 @@ static void query_points(struct action_query *q, const struct action_spec *spec,
     }
     struct purge_query *p = q->data = arena_alloc(&q->arena, sizeof *p);
     p->topic_id = arena_strdup(&q->arena, UUID_TEXT(&t->id));
-    p->request = (struct purge_backup_request){t->id, purge_before_ms(spec), true};
+    struct purge_backup_request body = {t->id, purge_before_ms(spec), true};
     p->catalog = (struct catalog){.arena = &q->arena,
                                   .options.lists_points = !q->action->touched,
                                   .patterns = &p->topic_id,
                                   .pattern_count = 1,
                                   .selects_own_cluster = true,
                                   .request.skips_objects = true};
-    action_query_send(q, cluster_any(), WIRE_PURGE_BACKUP, 0, &p->request, read_validation, p);
+    ADMIN_CALL(action_query_admin(q, read_validation, p), purge_backup, &body,
+               .remedy = "Apache Kafka cannot purge backups; upgrade every node");
 }
 
 static const struct catalog_topic *purged_topic(const struct purge_query *p)
@@ -168,26 +170,25 @@ static void format_purged(const struct action_row *row, char out[TEXT_MAX])
     text_add(out, "%s", text_or(row->data, row->from_text));
 }
 
+static void read_purge(struct admin_request *r, const struct admin_result *result)
+{
+    const struct purge_backup_response *response = result->response;
+    ((struct purge_progress *)r->data)->metadata_offset = response->metadata_offset;
+    ((struct purge_progress *)r->data)->is_forked = response->is_forked;
+    for (int i = 0; i < r->plan->row_count; i++) {
+        admin_request_add_row_result(r, i, result->code, result->message);
+    }
+    if (result->code == KAFKA_NONE) {
+        r->result.failed = NULL; /* The rows are accepted, but not done yet. */
+    }
+}
+
 static void send_purge(struct admin_request *r, const struct action *a)
 {
     struct purge_backup_request body = {r->plan->rows->topic_id, purge_before_ms(&a->spec),
                                         r->validate_only};
     r->data = a->spec.data;
-    admin_request_send(r, cluster_any(), WIRE_PURGE_BACKUP, 0,
-                       arena_dup(&r->arena, &body, sizeof body));
-}
-
-static void read_purge(struct admin_request *r, const void *body)
-{
-    const struct purge_backup_response *response = body;
-    ((struct purge_progress *)r->data)->metadata_offset = response->metadata_offset;
-    ((struct purge_progress *)r->data)->is_forked = response->is_forked;
-    for (int i = 0; i < r->plan->row_count; i++) {
-        admin_request_add_row_result(r, i, response->error_code, response->error_message);
-    }
-    if (response->error_code == KAFKA_NONE) {
-        r->result.failed = NULL; /* The rows are accepted, but not done yet. */
-    }
+    ADMIN_CALL(admin_request_admin(r, read_purge), purge_backup, &body);
 }
 
 static bool has_applied_purge(const struct action *a, int index)
@@ -239,7 +240,6 @@ const struct action_ops action_backup_purge = {
     .plan = plan_purge,
     .preview.row = format_purged,
     .send = send_purge,
-    .read_response = read_purge,
     .can_validate = true,
     .advance = follow_purge,
     .verify = verify_points,

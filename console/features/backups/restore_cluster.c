@@ -1,11 +1,9 @@
 #include "console/features/backups/restore_cluster.h"
 
-#include "common/wire/messages/block_principal.h"
-#include "common/wire/messages/describe_configs.h"
-#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/list_blocked_principals.h"
-#include "common/wire/reflection.h"
 #include "console/base/config_value.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/undo.h"
 #include "console/features/security/alter_security.h"
@@ -18,44 +16,29 @@ enum { ROWS_PER_REQUEST = 1000 };
 
 struct cluster_state {
     const struct list_blocked_principals_response *blocks;
-    struct describe_configs_response defaults;
+    const struct admin_configs *defaults;
 };
 
-static void read_blocks(struct action_query *q, const void *response, void *item)
+static void check_defaults(struct action_query *q, const struct admin_result *result,
+                           UNUSED void *item)
 {
-    struct cluster_state *state = item;
-    state->blocks =
-        restore_api_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
-}
-
-static void read_defaults(struct action_query *q, const void *response, void *item)
-{
-    struct cluster_state *state = item;
-    wire_value_copy(wire_value_of(&wire_describe_configs_response, 1, &state->defaults),
-                    wire_value_view(&wire_describe_configs_response, 1, response), &q->arena);
-    enum kafka_error code = RESOURCE_RESULT_AT(state->defaults.results, 0).code;
-    if (code != KAFKA_NONE) {
+    if (result->code != KAFKA_NONE) {
         err_set(
             &q->error,
             "cannot read the cluster's defaults: %s; --defaults needs AlterConfigs on the cluster",
-            kafka_error_name(code));
+            kafka_error_name(result->code));
     }
 }
 
 void restore_cluster_query(struct action_query *q, const struct catalog *c)
 {
-    static const struct list_blocked_principals_request all_blocks;
-    q->data = arena_alloc(&q->arena, sizeof(struct cluster_state));
+    struct cluster_state *state = q->data = arena_alloc(&q->arena, sizeof *state);
     if (c->blocked.count > 0) {
-        action_query_send(q, cluster_any(), WIRE_LIST_BLOCKED_PRINCIPALS, 0, &all_blocks,
-                          read_blocks, q->data);
+        admin_list_blocked_users(action_query_admin(q, action_query_store, &state->blocks));
     }
     if (c->defaults.count > 0) {
-        struct describe_configs_request *body = arena_alloc(&q->arena, sizeof *body);
-        *ITEMS_NEW(&q->arena, body->resources, 1) = (struct describe_configs_request_resource){
-            CONFIG_RESOURCE_BROKER, wire_str(""), .configuration_keys.count = -1};
-        action_query_send(q, cluster_any(), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_defaults,
-                          q->data);
+        state->defaults = admin_describe_resource(action_query_admin(q, check_defaults, NULL),
+                                                  CONFIG_RESOURCE_BROKER, "", NULL);
     }
 }
 
@@ -80,12 +63,12 @@ static void plan_defaults(struct action_plan *plan, const struct catalog *c,
 {
     int first = plan->row_count;
     FOR_EACH_ITEM(saved, c->defaults) {
-        const struct describe_configs_response_result *all = state->defaults.results.items;
-        const struct describe_configs_response_config *now = ARRAY_FIND(
-            one, all->configs.items, all->configs.count, wire_str_equal(one->name, saved->name));
+        const struct admin_resource *all = state->defaults->items;
+        const struct admin_config *now = ARRAY_FIND(one, all->configs.items, all->configs.count,
+                                                    wire_str_is(saved->name, one->name));
         const char *name = TEXT_FORMAT(DEFAULT_ROW "%.*s", saved->name.size, saved->name.data);
         const char *value = wire_str_dup(&plan->arena, saved->value);
-        const char *current = now != NULL ? wire_str_dup(&plan->arena, now->value) : NULL;
+        const char *current = now != NULL ? now->value : NULL;
         if (now == NULL) {
             action_resource_row(plan, name, NULL, value);
         } else if (!config_value_equal(current, value)) {
@@ -182,43 +165,25 @@ static bool shares_request(const struct action_row *first, const struct action_r
                      starts_with(first->topic, *kind) && starts_with(row->topic, *kind));
 }
 
-int16_t restore_cluster_send(struct admin_request *r, int from, int *to)
+int restore_cluster_send(struct admin admin, const struct action_plan *plan, int from)
 {
-    const struct action_row *rows = r->plan->rows + from;
+    const struct action_row *rows = plan->rows + from;
     int count = 1;
-    while (count < MIN(r->plan->row_count - from, ROWS_PER_REQUEST) && rows[count].detail == NULL &&
+    while (count < MIN(plan->row_count - from, ROWS_PER_REQUEST) && rows[count].detail == NULL &&
            shares_request(rows, &rows[count])) {
         count++;
     }
-    *to = from + count;
     if (starts_with(rows->topic, BLOCK_ROW)) {
-        ADMIN_BODY(r, block_principal_request, body);
-        body->principal = wire_str(rows->topic + strlen(BLOCK_ROW));
-        admin_request_send(r, cluster_any(), WIRE_BLOCK_PRINCIPAL, 0, body);
-        return WIRE_BLOCK_PRINCIPAL;
-    }
-    if (starts_with(rows->topic, DEFAULT_ROW)) {
+        admin_block_user(admin, rows->topic + strlen(BLOCK_ROW), false);
+    } else if (starts_with(rows->topic, DEFAULT_ROW)) {
         struct resource_change change = {.name = ""};
-        ADMIN_ARRAY(r, change.configs, count);
-        for (int i = 0; i < count; i++) {
-            change.configs.items[i] =
-                (struct config_change){rows[i].topic + strlen(DEFAULT_ROW), rows[i].to_text};
+        FOR_EACH(row, rows, count) {
+            *PUSH_ITEM(admin.arena, change.configs) =
+                (struct config_change){row->topic + strlen(DEFAULT_ROW), row->to_text};
         }
-        resource_requests_alter_configs(r, cluster_any(), CONFIG_RESOURCE_BROKER, &change, 1);
-        return WIRE_INCREMENTAL_ALTER_CONFIGS;
+        admin_alter_configs(admin, CONFIG_RESOURCE_BROKER, &change, 1);
+    } else {
+        alter_security_send_rows(admin, rows, count);
     }
-    return alter_security_send_rows(r, from, *to);
-}
-
-struct resource_result restore_cluster_result(int16_t api_key, const void *body, int row)
-{
-    if (api_key == WIRE_BLOCK_PRINCIPAL) {
-        const struct block_principal_response *response = body;
-        return (struct resource_result){response->error_code, response->error_message};
-    }
-    if (api_key == WIRE_INCREMENTAL_ALTER_CONFIGS) {
-        const struct incremental_alter_configs_response *response = body;
-        return RESOURCE_RESULT_AT(response->responses, 0);
-    }
-    return alter_security_result(api_key, body, row);
+    return from + count;
 }

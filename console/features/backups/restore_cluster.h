@@ -2,9 +2,10 @@
  * quotas, ACLs and policies. Their `detail` is NULL. Nothing that exists is overwritten. */
 #pragma once
 
+#include "console/client/admin/configs.h"
 #include "console/core/poller/restore_api.h"
-#include "console/features/settings/resource_requests.h"
 
+struct action_plan;
 struct action_query;
 struct action_row;
 struct action_spec;
@@ -21,8 +22,5 @@ struct principal_list restore_cluster_plan(struct action_plan *plan, const struc
 void restore_cluster_plan_policies(struct action_plan *plan, const struct catalog *c,
                                    const struct model *m);
 void restore_cluster_format_row(const struct action_row *row, char out[TEXT_MAX]);
-/* Sends the rows from `from` on that fit one request. Sets *to to their end, and returns the key.
- */
-int16_t restore_cluster_send(struct admin_request *r, int from, int *to);
-/* Returns the result of a row, counted from the start of its request. */
-struct resource_result restore_cluster_result(int16_t api_key, const void *body, int row);
+/* Sends the rows from `from` on that fit one request, and returns their end. */
+int restore_cluster_send(struct admin admin, const struct action_plan *plan, int from);

@@ -1,6 +1,6 @@
 /* Removes the registration of a stopped broker (KIP-631). */
 
-#include "common/wire/messages/unregister_broker.h"
+#include "console/client/admin/cluster.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
@@ -46,9 +46,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    ADMIN_BODY(r, unregister_broker_request, body);
-    body->broker_id = a->spec.broker;
-    admin_request_send(r, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, body);
+    admin_unregister_broker(admin_request_admin(r, NULL), a->spec.broker);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -1,12 +1,11 @@
 #include "console/features/bundle/bundle_parts.h"
 
 #include "common/base/printable.h"
-#include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_statistics.h"
-#include "common/wire/messages/metadata.h"
 #include "common/wire/statistics.h"
+#include "console/client/admin/private_apis.h"
+#include "console/client/admin/topics.h"
 #include "console/core/app/output/print_view_once.h"
-#include "console/core/poller/session.h"
 #include "console/core/text/connector_secrets.h"
 
 enum { INCOMPLETE = 3, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
@@ -70,107 +69,57 @@ static int print_unsupported(UNUSED const struct bundle_part *part, UNUSED const
     return BUNDLE_UNSUPPORTED;
 }
 
-struct node_call {
-    int (*read)(void *ctx, const void *response); /* Returns the status. */
-    void *ctx;
-    int status;
-};
-
-static void on_response(void *ctx, const struct client_result *result)
+/* The client learns the brokers from their list. A failure recurs in the next request. */
+static struct admin route_to(struct admin admin, struct cluster_target node)
 {
-    struct node_call *call = ctx;
-    if (result->response != NULL) {
-        call->status = call->read(call->ctx, result->response);
-    } else if (result->error == ERR_UNSUPPORTED) {
-        call->status = BUNDLE_UNSUPPORTED;
-    } else {
-        PRINT_ERROR("%s", TEXT_SAFE(result->error_message));
+    admin_list_brokers(admin);
+    return admin_at(admin, node);
+}
+
+/* Returns the status of a part. */
+static int report_failure(const struct admin_result *result)
+{
+    if (result->error == ERR_UNSUPPORTED) {
+        return BUNDLE_UNSUPPORTED;
     }
-}
-
-/* The client learns the brokers from this response. A failure recurs in the next request. */
-static void on_metadata(UNUSED void *ctx, UNUSED const struct client_result *result)
-{
-}
-
-static int call_node(const struct options *o, struct cluster_target node, int16_t api_key,
-                     const void *body, struct node_call call)
-{
-    WIRE_MESSAGE(metadata_request, metadata);
-    struct session session;
-    session_open(&session, NULL, NULL);
-    enum err error = session_connect(&session, &o->target, NULL);
-    ASSERT(error == ERR_NONE); /* The first poll has validated the addresses. */
-    call.status = INCOMPLETE;
-    session_call(&session, cluster_any(),
-                 client_request_of(WIRE_METADATA, &metadata, o->timeout_ms, on_metadata, NULL));
-    session_call(&session, node,
-                 client_request_of(api_key, body, o->timeout_ms, on_response, &call));
-    session_close(&session);
-    return call.status;
-}
-
-static int report_refusal(enum kafka_error code, struct wire_str message)
-{
-    LOCAL_ARENA(arena);
-    PRINT_ERROR("%s", message.size > 0 ? TEXT_SAFE(wire_str_dup(&arena, message))
-                                       : kafka_error_name(code));
+    PRINT_ERROR("%s", TEXT_SAFE(admin_why(result)));
     return INCOMPLETE;
-}
-
-static int read_settings(UNUSED void *ctx, const void *response)
-{
-    enum { DEFAULT_CONFIG = 5 };
-    const struct describe_configs_response *r = response;
-    LOCAL_ARENA(arena);
-    FOR_EACH_ITEM(result, r->results) {
-        if (result->error_code != KAFKA_NONE) {
-            return report_refusal(result->error_code, result->error_message);
-        }
-        FOR_EACH_ITEM(config, result->configs) {
-            const char *name = wire_str_dup(&arena, config->name);
-            const char *value =
-                config->is_sensitive ? CONNECTOR_SECRET_MASK : wire_str_dup(&arena, config->value);
-            const char *line =
-                arena_printf(&arena, "%s%s=%s", config->config_source == DEFAULT_CONFIG ? "#" : "",
-                             name, connector_secret_mask(&arena, name, text_or(value, ""), NULL));
-            LOCAL_BYTES(escaped);
-            printable_append_escaped(&escaped, line, strlen(line));
-            printf("%.*s\n", (int)escaped.size, (const char *)escaped.data);
-        }
-    }
-    return r->results.count == 1 ? 0 : INCOMPLETE;
 }
 
 static int print_settings(const struct bundle_part *part, const struct options *o)
 {
-    struct describe_configs_request_resource resource = {
-        .resource_type = CONFIG_RESOURCE_BROKER,
-        .resource_name = wire_str(TEXT_FORMAT("%d", (int)part->node.broker_id)),
-        .configuration_keys.count = -1};
-    struct describe_configs_request body = {.resources = {.items = &resource, .count = 1}};
-    return call_node(o, part->node, WIRE_DESCRIBE_CONFIGS, &body,
-                     (struct node_call){.read = read_settings});
+    enum { DEFAULT_CONFIG = 5 };
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    auto described = admin_describe_broker(route_to(admin, part->node), part->node.broker_id, NULL);
+    if (admin_failed(&described->result)) {
+        return report_failure(&described->result);
+    }
+    FOR_EACH_ITEM(config, described->items->configs) {
+        const char *value =
+            config->is_sensitive ? CONNECTOR_SECRET_MASK : text_or(config->value, "");
+        const char *line = arena_printf(
+            admin.arena, "%s%s=%s", config->source == DEFAULT_CONFIG ? "#" : "", config->name,
+            connector_secret_mask(admin.arena, config->name, value, NULL));
+        LOCAL_BYTES(escaped);
+        printable_append_escaped(&escaped, line, strlen(line));
+        printf("%.*s\n", (int)escaped.size, (const char *)escaped.data);
+    }
+    return 0;
 }
 
-static int read_metrics(UNUSED void *ctx, const void *response)
+static int print_metrics(const struct bundle_part *part, const struct options *o)
 {
-    const struct describe_statistics_response *r = response;
-    if (r->error_code != KAFKA_NONE) {
-        return report_refusal(r->error_code, r->error_message);
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    auto result = admin_describe_statistics(route_to(admin, part->node), STATISTICS_METRICS);
+    const struct describe_statistics_response *r = result->response;
+    if (admin_failed(result)) {
+        return report_failure(result);
     }
     if (r->metrics.size <= 0) {
         return BUNDLE_UNSUPPORTED;
     }
     fwrite(r->metrics.data, 1, (size_t)r->metrics.size, stdout);
     return 0;
-}
-
-static int print_metrics(const struct bundle_part *part, const struct options *o)
-{
-    struct describe_statistics_request body = {.sections = STATISTICS_METRICS};
-    return call_node(o, part->node, WIRE_DESCRIBE_STATISTICS, &body,
-                     (struct node_call){.read = read_metrics});
 }
 
 struct voter_ids {
@@ -185,13 +134,17 @@ static void add_voter(struct voter_ids *voters, int32_t id)
     }
 }
 
-static int read_voters(void *voters, const void *response)
+/* Returns false if the node is not one of Barnabas. */
+static bool read_voters(const struct options *o, struct cluster_target node,
+                        struct voter_ids *voters)
 {
-    const struct describe_statistics_response *r = response;
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    auto result = admin_describe_statistics(route_to(admin, node), STATISTICS_BROKER);
+    const struct describe_statistics_response *r = result->response;
     for (int32_t i = 0; r->broker != NULL && i < r->broker->voter_ids.count; i++) {
         add_voter(voters, r->broker->voter_ids.items[i]);
     }
-    return 0;
+    return result->error == ERR_NONE || report_failure(result) != BUNDLE_UNSUPPORTED;
 }
 
 static void add_node(struct bundle_part *parts, int *count, struct cluster_target node,
@@ -223,13 +176,10 @@ const struct bundle_part *bundle_parts_list(const struct options *o, struct aren
     }
     /* Unlike DescribeQuorum, DescribeStatistics lists the voters while they have no leader. */
     struct voter_ids voters = {0};
-    struct describe_statistics_request body = {.sections = STATISTICS_BROKER};
     const struct model_broker *source =
         ARRAY_FIND(b, m->brokers, m->broker_count, b->reports_statistics);
     bool has_barnabas =
-        call_node(o, source != NULL ? cluster_broker(source->id) : cluster_any(),
-                  WIRE_DESCRIBE_STATISTICS, &body,
-                  (struct node_call){.read = read_voters, .ctx = &voters}) != BUNDLE_UNSUPPORTED;
+        read_voters(o, source != NULL ? cluster_broker(source->id) : cluster_any(), &voters);
     FOR_EACH(voter, m->quorum.nodes, m->quorum.node_count) {
         if (voter->voter) {
             add_voter(&voters, voter->node);

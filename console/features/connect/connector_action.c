@@ -333,7 +333,7 @@ void connector_format_row(const struct action_row *row, char out[TEXT_MAX])
     text_add(out, "%s", TEXT_SAFE(row->skip_reason != NULL ? row->skip_reason : change));
 }
 
-static void mask_response(struct admin_request *r, const void *response)
+static void mask_response(struct admin_request *r, const struct rest_response *response)
 {
     const struct connector *c = (*(const struct action *const *)r->data)->spec.queried;
     if (r->result.code != KAFKA_NONE) {

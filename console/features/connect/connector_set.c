@@ -181,7 +181,7 @@ static void send_next(struct admin_request *r, const struct action *a)
 }
 
 /* Keeps a refusal for advance(). The engine sees a success if any request was accepted. */
-static void read_response(struct admin_request *r, const void *body)
+static void read_response(struct admin_request *r, const struct rest_response *body)
 {
     const struct rest_response *response = body;
     const struct action *a = *(const struct action *const *)r->data;
@@ -209,6 +209,7 @@ static void read_response(struct admin_request *r, const void *body)
 
 static void send_first(struct admin_request *r, const struct action *a)
 {
+    r->read_response = read_response;
     r->data = arena_dup(&r->arena, &a, sizeof(void *));
     send_next(r, a);
 }
@@ -264,8 +265,8 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
 
 #define SET_OPS(kind)                                                                              \
     CONNECTOR_SERVICE_OPS(kind), .reads.query = query, .plan = plan_set, .send = send_first,       \
-                                 .read_response = read_response, .advance = advance,               \
-                                 .verify = verify, .outcome.state_label = "connectors"
+                                 .advance = advance, .verify = verify,                             \
+                                 .outcome.state_label = "connectors"
 const struct action_ops action_connectors_restart = {
     SET_OPS("restart-many"), .outcome.done = connector_report_restart,
     .replay.irreversible = "a restart cannot be reversed"};

@@ -7,10 +7,11 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/base/clock.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/topics.h"
 #include "console/core/engine/action_ops.h"
 #include "console/features/records/scan/range_scan.h"
 #include "console/features/records/scan/record_producer.h"
-#include "console/features/settings/resource_requests.h"
 
 enum {
     SOURCE_HEADERS = 4,
@@ -156,12 +157,13 @@ static void end_survey(void *ctx, const char *problem)
     action_query_release(surveyor->query);
 }
 
-static void read_limits(struct action_query *q, const void *response, UNUSED void *item)
+static void read_limits(struct action_query *q, const struct admin_result *result,
+                        UNUSED void *item)
 {
     static const struct range_scan_events events = {survey_record, end_survey};
     struct surveyor *surveyor = q->data;
     struct dead_letters *d = &surveyor->survey.letters;
-    enum kafka_error code = topic_limits_read(response, &d->limits);
+    enum kafka_error code = topic_limits_read((const struct admin_configs *)result, &d->limits);
     if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         surveyor->survey.is_topic_missing = true;
         d->limits = new_topic_limits;
@@ -198,8 +200,8 @@ void dead_letters_survey(struct action_query *q, const struct dead_letters *lett
     q->release = release_surveyor;
     text_add(q->progress, "reading offsets %" PRId64 " to %" PRId64 " of %s-%d", d->range.next,
              d->range.end - 1, TEXT_SAFE(d->source), (int)d->source_partition);
-    action_query_send(q, cluster_any(), WIRE_DESCRIBE_CONFIGS, INT16_MAX,
-                      topic_limits_request(&q->arena, d->topic), read_limits, NULL);
+    admin_describe_resource(action_query_admin(q, read_limits, NULL), CONFIG_RESOURCE_TOPIC,
+                            d->topic, NULL);
 }
 
 /* The step. */
@@ -424,8 +426,9 @@ static void create_topic(struct writer *w)
     int count = (int)ARRAY_LENGTH(configs) - w->uses_old_settings;
     struct admin_request *creation = w->uses_old_settings ? &w->old_creation : &w->creation;
     admin_request_init(creation, r->client, r->plan, r->batch, on_created, w);
-    resource_requests_create_topics(
-        creation, &(struct resource_change){d->topic, 1, d->new_replicas, {configs, count}}, 1);
+    admin_create_topics(admin_request_admin(creation, NULL),
+                        &(struct resource_change){d->topic, 1, d->new_replicas, {configs, count}},
+                        1);
 }
 
 void dead_letters_write(struct admin_request *r, const struct action_host *host,

@@ -1,6 +1,6 @@
 /* Deletes a group that has no members, with its offsets (KIP-229). The plan's data is its type. */
-#include "common/wire/messages/delete_groups.h"
 #include "console/base/advice.h"
+#include "console/client/admin/groups.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
@@ -79,19 +79,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    ADMIN_BODY(r, delete_groups_request, body);
-    *ADMIN_ARRAY(r, body->groups_names, 1) = wire_str(a->spec.group);
-    admin_request_send(r, cluster_coordinator(a->spec.group), WIRE_DELETE_GROUPS, INT16_MAX, body);
-}
-
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct delete_groups_response *response = body;
-    if (response->results.count == 1) {
-        admin_request_set_result(r,
-                                 action_map_coordinator_error(response->results.items->error_code),
-                                 response->results.items->error_message);
-    }
+    admin_delete_group(admin_request_admin(r, NULL), a->spec.group);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -111,7 +99,6 @@ const struct action_ops action_group_delete = {
     .preview.kafka_command = kafka_command,
     .preview.confirm_hint = "y: delete",
     .send = send_request,
-    .read_response = read_response,
     .verify = verify,
     .outcome.state_label = "group",
     .outcome.failed = "Deletion failed",

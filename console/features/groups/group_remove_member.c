@@ -2,9 +2,8 @@
  * KIP-571). A row's `topic` is the member id, and its detail the instance id of a static member. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/leave_group.h"
 #include "console/base/advice.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/groups.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/snapshot/groups/group_type.h"
@@ -83,32 +82,13 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    enum { WITH_MEMBERS = 3 };
-    ADMIN_BODY(r, leave_group_request, body);
-    body->group_id = wire_str(a->spec.group);
-    ADMIN_ARRAY(r, body->members, a->plan.row_count);
+    struct admin_member *members =
+        arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *members);
     for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
-        body->members.items[i] =
-            (struct leave_group_request_member){wire_str(row->topic), wire_str(row->detail),
-                                                wire_str("member was removed by an admin")};
+        members[i] = (struct admin_member){a->plan.rows[i].topic, a->plan.rows[i].detail};
     }
-    struct client_request request = admin_request_prepare(r, WIRE_LEAVE_GROUP, body);
-    request.min_version = WITH_MEMBERS;
-    admin_client_send(r->client, cluster_coordinator(a->spec.group), &request);
-}
-
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct leave_group_response *response = body;
-    if (response->error_code != KAFKA_NONE) {
-        admin_request_set_result(r, action_map_coordinator_error(response->error_code),
-                                 wire_str(""));
-        return;
-    }
-    FOR_EACH_ITEM(member, response->members) {
-        admin_request_add_result(r, member->member_id, -1, member->error_code, wire_str(""));
-    }
+    admin_remove_members(admin_request_admin(r, admin_request_read_rows), a->spec.group, members,
+                         a->plan.row_count);
 }
 
 /* A KIP-848 consumer keeps its member id when it joins again, so the removal may never be seen. */
@@ -142,7 +122,6 @@ const struct action_ops action_group_remove_member = {
     .preview.row = format_row,
     .preview.confirm_hint = "y: remove",
     .send = send_request,
-    .read_response = read_response,
     .verify = verify,
     .outcome.state_label = "group",
     .outcome.failed = "Removal failed",

@@ -14,10 +14,9 @@
 #include <fnmatch.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_groups.h"
 #include "console/base/advice.h"
 #include "console/base/time_format.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/groups.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
@@ -27,8 +26,6 @@
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/kinds.h"
 #include "console/features/groups/share_offsets.h"
-
-enum { COORDINATOR_RETRY_MS = 100 };
 
 /* The data of a plan. */
 struct reset_plan {
@@ -747,11 +744,6 @@ static void kafka_command(const struct action *a, struct bytes *out)
     }
 }
 
-struct sender {
-    const char *group;
-    int attempts; /* To reach the coordinator of a new group. */
-};
-
 static void send_changes(struct admin_request *r, const char *group)
 {
     const struct reset_plan *data = r->plan->data;
@@ -762,48 +754,26 @@ static void send_changes(struct admin_request *r, const char *group)
     }
 }
 
-static void probe_coordinator(void *ctx);
-
-static void on_probe(void *ctx, const struct client_result *from)
+static void on_probe(void *ctx, UNUSED const struct admin_result *result)
 {
     struct admin_request *r = ctx;
-    struct sender *sender = r->data;
-    const struct describe_groups_response *response = from->response;
-    enum kafka_error code = response != NULL && response->groups.count > 0
-                                ? response->groups.items[0].error_code
-                                : from->kafka_error;
-    if ((code == KAFKA_COORDINATOR_NOT_AVAILABLE || code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
-         code == KAFKA_NOT_COORDINATOR) &&
-        ++sender->attempts < ADMIN_TIMEOUT_MS / COORDINATOR_RETRY_MS) {
-        admin_client_defer(r->client, COORDINATOR_RETRY_MS, probe_coordinator, r);
-    } else {
-        send_changes(r, sender->group);
-    }
-}
-
-/* The lookup of a cluster's first group creates __consumer_offsets. The commit is never repeated,
- * so a read-only request waits until the coordinator has loaded. */
-static void probe_coordinator(void *ctx)
-{
-    struct admin_request *r = ctx;
-    const struct sender *sender = r->data;
-    struct describe_groups_request *body = arena_alloc(&r->arena, sizeof *body);
-    *ADMIN_ARRAY(r, body->groups, 1) = wire_str(sender->group);
-    struct client_request request =
-        client_request_of(WIRE_DESCRIBE_GROUPS, body, ADMIN_TIMEOUT_MS, on_probe, r);
-    admin_client_send(r->client, cluster_coordinator(sender->group), &request);
+    send_changes(r, r->data);
 }
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct sender sender = {.group = a->spec.group};
     const struct reset_plan *data = a->plan.data;
-    r->data = arena_dup(&r->arena, &sender, sizeof sender);
-    if (data->creates_group) {
-        probe_coordinator(r);
-    } else {
+    if (!data->creates_group) {
         send_changes(r, a->spec.group);
+        return;
     }
+    /* The lookup of a cluster's first group creates __consumer_offsets. The commit is never
+     * repeated, so a question waits until the coordinator has loaded. */
+    struct admin probe = admin_request_admin_with(r, on_probe, r);
+    probe.timeout_ms = ADMIN_TIMEOUT_MS;
+    probe.retries = true;
+    r->data = arena_strdup(&r->arena, a->spec.group);
+    admin_describe_group(probe, a->spec.group, ADMIN_CLASSIC_GROUP);
 }
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])

@@ -11,9 +11,10 @@
 #include <unistd.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/list_deleted_topics.h"
-#include "common/wire/messages/list_groups.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/groups.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/replica_loss.h"
 #include "console/core/poller/responses/responses.h"
@@ -139,23 +140,23 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
 
 DEFINE_ORDER(compare_topics, struct apply_topic, strcmp(a->name, b->name));
 
-static void read_hold(UNUSED struct action_query *q, const void *response, void *item)
+static void read_hold(UNUSED struct action_query *q, const struct admin_result *result, void *item)
 {
-    const struct list_deleted_topics_response *r = response;
+    const struct list_deleted_topics_response *r = result->response;
     ((struct apply_topic *)item)->hold_ms =
         r->error_code == KAFKA_NONE ? r->retention_ms : MODEL_UNKNOWN;
 }
 
-static void read_groups(struct action_query *q, const void *response, UNUSED void *item)
+static void read_groups(struct action_query *q, const struct admin_result *result,
+                        UNUSED void *item)
 {
-    const struct list_groups_response *r = response;
     enum service_evidence *evidence = &((struct apply_queried *)q->data)->evidence;
     *evidence =
-        MAX(*evidence, r->error_code == KAFKA_NONE ? SERVICE_NO_GROUP : SERVICE_GROUPS_UNKNOWN);
-    FOR_EACH_ITEM(g, r->groups) {
-        if (wire_str_is(g->protocol_type, "connect")) {
+        MAX(*evidence, result->code == KAFKA_NONE ? SERVICE_NO_GROUP : SERVICE_GROUPS_UNKNOWN);
+    FOR_EACH_ITEM(g, *(const struct admin_groups *)result) {
+        if (str_equal(g->protocol_type, "connect")) {
             *evidence = SERVICE_CONNECT_GROUP;
-        } else if (wire_str_is(g->protocol_type, "sr")) {
+        } else if (str_equal(g->protocol_type, "sr")) {
             *evidence = MAX(*evidence, SERVICE_REGISTRY_GROUP);
         }
     }
@@ -163,14 +164,12 @@ static void read_groups(struct action_query *q, const void *response, UNUSED voi
 
 static void query_groups(struct action_query *q, const struct model *m)
 {
-    ADMIN_BODY(q, list_groups_request, body);
     /* ListGroups hides groups from a user without Describe on the cluster, as this listing needs.
      */
     bool is_complete = m->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
     FOR_EACH(b, m->brokers, m->broker_count) {
         if (model_broker_responds(m, b->id)) {
-            action_query_send(q, cluster_broker(b->id), WIRE_LIST_GROUPS, INT16_MAX, body,
-                              read_groups, NULL);
+            admin_list_groups(action_query_admin(q, read_groups, NULL), b->id);
         } else {
             is_complete = false;
         }
@@ -185,47 +184,38 @@ struct config_pages {
     bool reads_holds;
 };
 
-static struct describe_configs_request *new_request(struct action_query *q, int8_t type, int count)
-{
-    struct describe_configs_request *body = arena_alloc(&q->arena, sizeof *body);
-    body->include_synonyms = body->include_own_settings = true;
-    ADMIN_ARRAY(q, body->resources, count);
-    for (int i = 0; i < count; i++) {
-        body->resources.items[i].resource_type = type;
-        body->resources.items[i].configuration_keys.count = -1;
-    }
-    return body;
-}
+static const struct admin_config_query all_configs = {.with_synonyms = true,
+                                                      .with_own_settings = true};
 
 /* Stores the configs of the broker or of a page, and requests the next page. */
-static void read_page(struct action_query *q, const void *response, void *item)
+static void read_page(struct action_query *q, const struct admin_result *result, void *item)
 {
-    const struct describe_configs_response *r = response;
     struct config_pages *p = item;
     struct apply_queried *queried = q->data;
-    FOR_EACH_ITEM(from, r->results) {
-        struct apply_topic *t =
-            apply_find_topic(queried, text_or(wire_str_dup(&q->arena, from->resource_name), ""));
-        if (from->resource_type == CONFIG_RESOURCE_BROKER) {
-            read_resource_configs(&q->arena, from, NULL, q->started_ms, &queried->broker);
-        } else if (t != NULL && from->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
-            read_resource_configs(&q->arena, from, &queried->broker, q->started_ms, &t->settings);
+    FOR_EACH_ITEM(from, *(const struct admin_configs *)result) {
+        struct apply_topic *t = apply_find_topic(queried, from->name);
+        if (from->type == CONFIG_RESOURCE_BROKER) {
+            read_resource_configs(&q->arena, from->response, NULL, q->started_ms, &queried->broker);
+        } else if (t != NULL && from->code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+            read_resource_configs(&q->arena, from->response, &queried->broker, q->started_ms,
+                                  &t->settings);
         }
     }
+    const char *names[TOPICS_PER_QUERY];
     int count = MIN(TOPICS_PER_QUERY, queried->topic_count - p->next);
-    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_TOPIC, count);
     for (int i = 0; i < count; i++) {
         struct apply_topic *t = &queried->topics[p->next++];
         const struct manifest_topic *w = manifest_find_topic(wanted_of(&q->action->spec), t->name);
-        body->resources.items[i].resource_name = wire_str(t->name);
+        names[i] = t->name;
         if (p->reads_holds && (w == NULL || w->is_absent)) {
-            ADMIN_BODY(q, list_deleted_topics_request, hold);
-            hold->name = wire_str(t->name);
-            action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, hold, read_hold, t);
+            struct list_deleted_topics_request hold = {wire_str(t->name),
+                                                       .leaving_broker_id = MODEL_NO_BROKER};
+            admin_list_deleted_topics(action_query_admin(q, read_hold, t), hold);
         }
     }
     if (count > 0) {
-        action_query_send(q, cluster_any(), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_page, p);
+        admin_describe_configs(action_query_admin(q, read_page, p), CONFIG_RESOURCE_TOPIC, names,
+                               count, all_configs);
     }
 }
 
@@ -245,10 +235,10 @@ static void query_topics(struct action_query *q, const struct action_spec *spec,
         }
     }
     ARRAY_SORT(queried->topics, queried->topic_count, compare_topics);
-    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_BROKER, 1);
-    body->resources.items->resource_name = wire_str(arena_printf(&q->arena, "%d", broker));
-    action_query_send(q, cluster_broker(broker), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_page,
-                      arena_dup(&q->arena, &pages, sizeof pages));
+    const char *name = arena_printf(&q->arena, "%d", broker);
+    admin_describe_configs(
+        action_query_admin(q, read_page, arena_dup(&q->arena, &pages, sizeof pages)),
+        CONFIG_RESOURCE_BROKER, &name, 1, all_configs);
     if (((const struct apply_spec *)spec->data)->prune_prefix != NULL) {
         query_groups(q, m);
     }

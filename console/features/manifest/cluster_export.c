@@ -5,10 +5,9 @@
  * the manifest and on standard error, and the exit status is 3. */
 #include "common/acl/acl.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/metadata.h"
 #include "console/base/json_strings.h"
+#include "console/client/admin/topics.h"
 #include "console/core/app/action_runner.h"
-#include "console/core/engine/admin_request.h"
 #include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/security.h"
@@ -66,18 +65,6 @@ static void on_poll_end(void *ctx, const char *why)
     }
 }
 
-static void on_probe(void *ctx, const struct client_result *result)
-{
-    struct exporter *x = ctx;
-    const struct metadata_response *r = result->response;
-    x->gap = result->error == ERR_NONE ? NULL : "could not check whether ACLs hide topics";
-    for (int i = 0; result->error == ERR_NONE && i < r->topics.count; i++) {
-        if (r->topics.items[i].error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
-            x->gap = MAY_HIDE_TOPICS;
-        }
-    }
-}
-
 /* A listing omits hidden topics silently, but a request for a hidden name fails whether or not the
  * topic exists. This asks for one name under each ACL's pattern, and for one under none. */
 static void probe_hidden_topics(struct exporter *x, const struct model *m, const char *prefix)
@@ -85,22 +72,24 @@ static void probe_hidden_topics(struct exporter *x, const struct model *m, const
     static const char suffix[] = "0-barnabas-probe";
     LOCAL_ARENA(arena);
     struct security_list acls = m->security.entries[SECURITY_ACL];
-    struct metadata_request body = {.allow_auto_topic_creation = false};
-    body.topics.items = arena_array(&arena, (size_t)acls.count + 1, sizeof *body.topics.items);
-    body.topics.items[body.topics.count++].name =
-        wire_str(arena_printf(&arena, "%s%s", prefix, suffix));
+    const char **names = arena_array(&arena, (size_t)acls.count + 1, sizeof *names);
+    int count = 0;
+    names[count++] = arena_printf(&arena, "%s%s", prefix, suffix);
     for (int i = 0; i < acls.count; i++) {
         const struct acl *acl = &acls.items[i].acl;
         if (acl->resource_type == ACL_TOPIC && starts_with(acl->resource_name, prefix)) {
-            body.topics.items[body.topics.count++].name =
-                wire_str(arena_printf(&arena, "%.249s%s", acl->resource_name,
-                                      acl->pattern_type == ACL_PREFIXED ? suffix : ""));
+            names[count++] = arena_printf(&arena, "%.249s%s", acl->resource_name,
+                                          acl->pattern_type == ACL_PREFIXED ? suffix : "");
         }
     }
-    struct client_request request =
-        client_request_of(WIRE_METADATA, &body, x->timeout_ms, on_probe, x);
-    request.min_version = 4; /* Earlier versions create the topics. */
-    session_call(&x->session, cluster_any(), request);
+    auto probed = admin_describe_topics(
+        (struct admin){x->session.client, &arena, .timeout_ms = x->timeout_ms}, names, count,
+        (struct admin_topic_query){});
+    bool is_denied = ARRAY_ANY(t, probed->topics.items, probed->topics.count,
+                               t->code == KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    x->gap = probed->result.error != ERR_NONE ? "could not check whether ACLs hide topics"
+             : is_denied                      ? MAY_HIDE_TOPICS
+                                              : NULL;
 }
 
 /* Such ACLs are exported, but only the source knows the members of a role. */

@@ -5,6 +5,7 @@
 #include "common/sasl/mechanism.h"
 #include "common/wire/features.h"
 #include "common/wire/mirror.h"
+#include "console/client/admin/configs.h"
 
 /* Kafka's ConfigSource codes (KIP-226). */
 enum {
@@ -189,15 +190,13 @@ static const struct rule *find_rule(const char *name)
     return NULL;
 }
 
-static const struct limitation *
-find_limitation(struct arena *arena, const char *name,
-                const struct describe_configs_response_config *config)
+static const struct limitation *find_limitation(struct arena *arena, const char *name,
+                                                const struct admin_config *config)
 {
-    char *value = wire_str_dup(arena, config->value.size >= 0 ? config->value : wire_str("hidden"));
-    bool dynamic =
-        config->config_source == SOURCE_BROKER || config->config_source == SOURCE_CLUSTER;
+    char *value = arena_strdup(arena, config->value != NULL ? config->value : "hidden");
+    bool dynamic = config->source == SOURCE_BROKER || config->source == SOURCE_CLUSTER;
     const struct rule *rule = find_rule(name);
-    if (config->config_source == SOURCE_GROUP) {
+    if (config->source == SOURCE_GROUP) {
         return NULL;
     }
     if (dynamic && strcmp(name, "config.providers") == 0 && value[0] != '\0') {
@@ -215,18 +214,16 @@ find_limitation(struct arena *arena, const char *name,
     bool is_ours = fnmatch("self.healing.*", name, 0) == 0 ||
                    fnmatch("remote.backup.*", name, 0) == 0 ||
                    strcmp(name, "deleted.topic.retention.ms") == 0;
-    return dynamic && config->config_type == 0 && !is_ours ? &unknown : NULL;
+    return dynamic && config->type == 0 && !is_ours ? &unknown : NULL;
 }
 
-char *migration_config_value(struct migration_report *report,
-                             const struct describe_configs_response_result *configs,
+char *migration_config_value(struct migration_report *report, const struct admin_resource *configs,
                              const char *name)
 {
-    size_t size = strlen(name);
     FOR_EACH_ITEM(config, configs->configs) {
-        if (config->value.size > 0 && (size_t)config->name.size == size &&
-            strncasecmp(config->name.data, name, size) == 0) {
-            return wire_str_dup(&report->arena, config->value);
+        if (config->value != NULL && config->value[0] != '\0' &&
+            strcasecmp(config->name, name) == 0) {
+            return arena_strdup(&report->arena, config->value);
         }
     }
     return arena_strdup(&report->arena, "");
@@ -235,7 +232,7 @@ char *migration_config_value(struct migration_report *report,
 struct node_check {
     struct migration_report *report;
     const char *object;
-    const struct describe_configs_response_result *configs;
+    const struct admin_resource *configs;
 };
 
 static char *node_value(const struct node_check *n, const char *name)
@@ -344,9 +341,8 @@ static void check_listeners(const struct node_check *n)
 /* Kafka hides the values of a plug-in's settings, but lists their names. */
 static void check_object_store(const struct node_check *n)
 {
-    for (int32_t i = 0; i < n->configs->configs.count; i++) {
-        const char *name = wire_str_dup(&n->report->arena, n->configs->configs.items[i].name);
-        if (name != NULL && starts_with(name, "rsm.config.storage.gcs.")) {
+    FOR_EACH_ITEM(config, n->configs->configs) {
+        if (starts_with(config->name, "rsm.config.storage.gcs.")) {
             migration_report_add(n->report, MIGRATION_BLOCKER, n->object,
                                  "Switch the plug-in to its S3 backend, on Google's S3 interface "
                                  "(untested) or on a copy of the objects.",
@@ -358,16 +354,16 @@ static void check_object_store(const struct node_check *n)
 }
 
 void migration_check_configs(struct migration_report *report, const char *object,
-                             const struct describe_configs_response_result *configs)
+                             const struct admin_resource *configs)
 {
-    bool of_node = configs->resource_type == MIGRATION_NODE;
+    bool of_node = configs->type == CONFIG_RESOURCE_BROKER;
     LOCAL_ARENA(scratch);
     FOR_EACH_ITEM(config, configs->configs) {
-        int8_t source = config->config_source;
+        int8_t source = config->source;
         if (of_node ? source == SOURCE_DEFAULT : source != SOURCE_TOPIC && source != SOURCE_GROUP) {
             continue;
         }
-        const char *name = wire_str_dup(&scratch, config->name);
+        const char *name = config->name;
         const struct limitation *found = find_limitation(&scratch, name, config);
         if (found != NULL) {
             migration_report_add(report, found->severity, object, found->remedy,

@@ -2,17 +2,13 @@
  * code, so test_console_migration_rules.c compares these rules with the broker's own validation. */
 #pragma once
 
-#include "common/wire/messages/describe_configs.h"
+#include "console/client/admin/configs.h"
 #include "console/features/migration/report.h"
-
-/* Kafka's ConfigResource.Type. */
-enum migration_resource { MIGRATION_TOPIC = 2, MIGRATION_NODE = 4, MIGRATION_GROUP = 32 };
 
 void migration_check_feature(struct migration_report *report, const char *name, int level);
 /* Checks the described configs of a node, topic or group, which findings call `object`. */
 void migration_check_configs(struct migration_report *report, const char *object,
-                             const struct describe_configs_response_result *configs);
+                             const struct admin_resource *configs);
 /* Returns a copy of a config's value in report->arena, or "" if it is absent, null or hidden. */
-char *migration_config_value(struct migration_report *report,
-                             const struct describe_configs_response_result *configs,
+char *migration_config_value(struct migration_report *report, const struct admin_resource *configs,
                              const char *name);

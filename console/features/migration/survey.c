@@ -9,59 +9,39 @@
 #include <arpa/inet.h>
 
 #include "common/acl/acl.h"
-#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/api_versions.h"
-#include "common/wire/messages/describe_acls.h"
-#include "common/wire/messages/describe_client_quotas.h"
-#include "common/wire/messages/describe_cluster.h"
-#include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_policies.h"
-#include "common/wire/messages/describe_quorum.h"
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/describe_self_healing.h"
 #include "common/wire/messages/list_blocked_principals.h"
 #include "common/wire/messages/list_deleted_topics.h"
-#include "common/wire/messages/metadata.h"
-#include "common/wire/reflection.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
+#include "console/client/admin/security.h"
+#include "console/client/admin/topics.h"
+#include "console/client/config/cluster_context.h"
 #include "console/features/migration/rules.h"
 #include "console/features/migration/survey_internal.h"
 
-enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, QUOTA_MATCH_ANY = 2 };
-
-/* Opens s->session, which the caller closes if this succeeds. */
-static bool open_session(const struct survey *s, const char *object, const char *addresses)
+/* Returns false, after reporting it, if the addresses of s->admin are malformed. */
+static bool can_connect(const struct survey *s, const char *object)
 {
-    struct err_text text;
-    struct target target = {.bootstrap = addresses, .connection = s->connection};
-    session_open(s->session, NULL, NULL);
-    if (session_connect(s->session, &target, &text) != ERR_NONE) {
+    if (s->admin.invalid_address != NULL) {
         migration_report_add(s->report, MIGRATION_UNCHECKED, object,
                              "Give the address with -b HOST:PORT.", "Cannot connect: %s.",
-                             text.text);
-        session_close(s->session);
-        return false;
+                             s->admin.invalid_address);
     }
-    admin_client_set_read_only(s->session->client);
-    return true;
+    return s->admin.invalid_address == NULL;
 }
 
-static bool offers(const struct api_versions_response *versions, int16_t api_key, int16_t version)
+static void check_features(const struct survey *s, const struct admin_versions *versions)
 {
-    return ARRAY_ANY(api, versions->api_keys.items, versions->api_keys.count,
-                     api->api_key == api_key && api->max_version >= version);
-}
-
-static void check_features(const struct survey *s, const struct api_versions_response *versions)
-{
-    FOR_EACH_ITEM(feature, versions->finalized_features) {
-        migration_check_feature(s->report, wire_str_dup(s->arena, feature->name),
-                                feature->max_version_level);
+    FOR_EACH_ITEM(feature, versions->finalized) {
+        migration_check_feature(s->report, feature->name, feature->level);
     }
-    if (versions->finalized_features.count <= 0) {
+    if (versions->finalized.count <= 0) {
         migration_report_add(s->report, MIGRATION_UNCHECKED, "cluster",
                              "Upgrade to Kafka 3.7 or later, and wait until the node has started.",
                              "The node reports no feature levels.");
@@ -77,45 +57,32 @@ static void report_zookeeper(const struct survey *s, const char *object)
 }
 
 /* Checks a node's configs, and returns its controller.quorum.voters or NULL. */
-static char *check_node(const struct survey *s, int32_t id)
+static char *check_node(struct survey *s, int32_t id)
 {
-    struct describe_configs_request_resource resource = {
-        .resource_type = MIGRATION_NODE,
-        .resource_name = wire_str(arena_printf(s->arena, "%d", id)),
-        .configuration_keys.count = -1};
-    struct describe_configs_request body = {.resources = {.items = &resource, .count = 1}};
-    struct describe_configs_response response;
-    struct survey_request r = {survey_node_name(s, id), "configs", id, WIRE_DESCRIBE_CONFIGS,
-                               .body = &body};
-    if (!survey_call(s, &r, &response) ||
-        !survey_succeeded(s, &r,
-                          response.results.count == 1 ? response.results.items->error_code
-                                                      : KAFKA_UNKNOWN_SERVER_ERROR)) {
+    auto described =
+        admin_describe_broker(survey_ask(s, survey_node_name(s, id), "configs"), id, NULL);
+    if (!survey_check(s, &described->result)) {
         return NULL;
     }
-    const struct describe_configs_response_result *configs = response.results.items;
-    migration_check_configs(s->report, r.object, configs);
+    const struct admin_resource *configs = described->items;
+    migration_check_configs(s->report, s->object, configs);
     if (strcmp(migration_config_value(s->report, configs, "zookeeper.metadata.migration.enable"),
                "true") == 0) {
-        report_zookeeper(s, r.object);
+        report_zookeeper(s, s->object);
     }
     return migration_config_value(s->report, configs, "controller.quorum.voters");
 }
 
-static const char *voter_address(const struct survey *s,
-                                 const struct describe_quorum_response *quorum,
-                                 const char *static_voters, int32_t id)
+static const char *voter_address(const struct survey *s, const struct admin_node *voter,
+                                 const char *static_voters)
 {
-    FOR_EACH_ITEM(node, quorum->nodes) {
-        if (node->node_id == id && node->listeners.count > 0) {
-            const char *host = wire_str_dup(s->arena, node->listeners.items->host);
-            return arena_printf(s->arena, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host,
-                                node->listeners.items->port);
-        }
+    if (voter->host != NULL) {
+        return arena_printf(s->admin.arena, strchr(voter->host, ':') != NULL ? "[%s]:%d" : "%s:%d",
+                            voter->host, (int)voter->port);
     }
-    for (char *rest = arena_strdup(s->arena, static_voters); rest != NULL;) {
+    for (char *rest = arena_strdup(s->admin.arena, static_voters); rest != NULL;) {
         char *end = NULL;
-        if (strtol(strsep(&rest, ","), &end, 10) == id && *end == '@') {
+        if (strtol(strsep(&rest, ","), &end, 10) == voter->id && *end == '@') {
             return end + 1;
         }
     }
@@ -123,39 +90,27 @@ static const char *voter_address(const struct survey *s,
 }
 
 /* Checks the voters that are not brokers, through their controller listeners (KIP-919). */
-static void check_controllers(const struct survey *s,
-                              const struct describe_cluster_response *cluster,
+static void check_controllers(struct survey *s, const struct admin_cluster *cluster,
                               const char *static_voters)
 {
-    struct describe_quorum_request_partition partition = {0};
-    struct describe_quorum_request_topic topic = {.topic_name = wire_str("__cluster_metadata"),
-                                                  .partitions = {.items = &partition, .count = 1}};
-    struct describe_quorum_request body = {.topics = {.items = &topic, .count = 1}};
-    struct describe_quorum_response response;
-    struct survey_request r = {"cluster", "list of controllers", -1, WIRE_DESCRIBE_QUORUM,
-                               .body = &body};
-    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
-    if (response.topics.count != 1 || response.topics.items->partitions.count != 1) {
-        survey_succeeded(s, &r, KAFKA_UNKNOWN_SERVER_ERROR);
-        return;
-    }
-    const struct describe_quorum_response_partition *log = response.topics.items->partitions.items;
-    survey_succeeded(s, &r, log->error_code);
-    FOR_EACH_ITEM(voter, log->current_voters) {
-        int32_t id = voter->replica_id;
-        bool is_broker = ARRAY_ANY(broker, cluster->brokers.items, cluster->brokers.count,
-                                   broker->broker_id == id);
-        struct session session;
+    auto quorum = admin_describe_voters(survey_ask(s, "cluster", "list of controllers"));
+    survey_check(s, &quorum->result);
+    FOR_EACH_ITEM(voter, quorum->nodes) {
+        bool is_broker =
+            ARRAY_ANY(b, cluster->nodes.items, cluster->nodes.count, b->id == voter->id);
+        if (is_broker) {
+            continue;
+        }
+        struct target target = {.bootstrap = voter_address(s, voter, static_voters),
+                                .connection = s->connection,
+                                .read_only = true};
+        LOCAL_ADMIN(admin, &target, s->admin.timeout_ms);
         struct survey direct = *s;
-        direct.session = &session;
+        direct.admin = admin;
         direct.remedy = "Repeat the check with -b set to a controller, and with the "
                         "--command-config that its listener needs.";
-        if (!is_broker && open_session(&direct, survey_node_name(s, id),
-                                       voter_address(s, &response, static_voters, id))) {
-            check_node(&direct, id);
-            session_close(&session);
+        if (can_connect(&direct, survey_node_name(s, voter->id))) {
+            check_node(&direct, voter->id);
         }
     }
 }
@@ -170,63 +125,42 @@ static bool is_canonical_address(const char *name)
            strcmp(name, canonical) == 0;
 }
 
-/* Reads a listing of the whole cluster, which is empty on failure. The failure is reported, unless
- * it is the error `disabled`, with which a cluster says that it lacks the feature. */
-static void read_listing(const struct survey *s, const char *subject, int16_t api_key,
-                         const void *body, enum kafka_error disabled, void *response)
+/* Reports the failure of a listing, unless it is the error `disabled`, with which a cluster says
+ * that it lacks the feature. Returns the response. */
+static const void *check_listing(const struct survey *s, const struct admin_result *result,
+                                 enum kafka_error disabled)
 {
-    const struct wire_message *type = wire_api_of(api_key)->response;
-    struct survey_request r = {"cluster", subject, -1, api_key, .body = body};
-    const enum kafka_error *code =
-        wire_value_field(wire_value_view(type, wire_message_max(type), response), "error_code").at;
-    if (!survey_call(s, &r, response) || (*code != KAFKA_NONE && *code == disabled) ||
-        !survey_succeeded(s, &r, *code)) {
-        memset(response, 0, wire_message_size(type));
+    if (result->error != ERR_NONE || result->code != disabled) {
+        survey_check(s, result);
     }
+    return result->response;
 }
 
-static void check_quotas(const struct survey *s)
+static void check_quotas(struct survey *s)
 {
-    struct describe_client_quotas_request_component filter = {
-        .entity_type = wire_str("ip"), .match_type = QUOTA_MATCH_ANY, .match = WIRE_STR_NULL};
-    struct describe_client_quotas_request body = {.components = {.items = &filter, .count = 1}};
-    struct describe_client_quotas_response response;
-    read_listing(s, "quotas", WIRE_DESCRIBE_CLIENT_QUOTAS, &body, KAFKA_NONE, &response);
-    FOR_EACH_ITEM(entry, response.entries) {
-        FOR_EACH_ITEM(entity, entry->entity) {
-            if (entity->entity_name.size > 0 &&
-                !is_canonical_address(wire_str_dup(s->arena, entity->entity_name))) {
-                migration_report_add(
-                    s->report, MIGRATION_BLOCKER, survey_name(s, "ip", entity->entity_name),
-                    "Set the quota for the address with `barnabas quota alter`, and remove this "
-                    "one "
-                    "with `barnabas quota delete`.",
-                    "An IP quota is enforced only for a numeric address in its shortest form.");
-            }
+    const struct admin_result *quotas = admin_list_ip_quotas(survey_ask(s, "cluster", "quotas"));
+    survey_check(s, quotas);
+    FOR_EACH_ITEM(address, quotas->entries) {
+        if (!is_canonical_address(address->name)) {
+            migration_report_add(
+                s->report, MIGRATION_BLOCKER, survey_name(s, "ip", address->name),
+                "Set the quota for the address with `barnabas quota alter`, and remove this one "
+                "with `barnabas quota delete`.",
+                "An IP quota is enforced only for a numeric address in its shortest form.");
         }
     }
 }
 
-static void check_acls(const struct survey *s)
+static void check_acls(struct survey *s)
 {
-    struct describe_acls_request body = {.resource_type_filter = ACL_ANY,
-                                         .resource_name_filter = WIRE_STR_NULL,
-                                         .pattern_type_filter = ACL_ANY,
-                                         .principal_filter = WIRE_STR_NULL,
-                                         .host_filter = WIRE_STR_NULL,
-                                         .operation = ACL_ANY,
-                                         .permission_type = ACL_ANY};
-    struct describe_acls_response response;
-    read_listing(s, "ACLs", WIRE_DESCRIBE_ACLS, &body, KAFKA_SECURITY_DISABLED, &response);
-    FOR_EACH_ITEM(resource, response.resources) {
-        FOR_EACH_ITEM(acl, resource->acls) {
-            const char *host = wire_str_dup(s->arena, acl->host);
-            if (strchr(host, '/') != NULL && acl_network_parse(host).size == 0) {
-                migration_report_add(
-                    s->report, MIGRATION_BLOCKER, survey_name(s, "principal", acl->principal),
-                    "Create the ACL again without leading zeros in its range, and delete this one.",
-                    "An ACL for the range %s would deny every host and allow none.", host);
-            }
+    const struct admin_acls *acls = admin_list_acls(survey_ask(s, "cluster", "ACLs"));
+    check_listing(s, &acls->result, KAFKA_SECURITY_DISABLED);
+    FOR_EACH_ITEM(acl, *acls) {
+        if (strchr(acl->host, '/') != NULL && acl_network_parse(acl->host).size == 0) {
+            migration_report_add(
+                s->report, MIGRATION_BLOCKER, survey_name(s, "principal", acl->principal),
+                "Create the ACL again without leading zeros in its range, and delete this one.",
+                "An ACL for the range %s would deny every host and allow none.", acl->host);
         }
     }
 }
@@ -253,66 +187,65 @@ static void check_goal(const struct survey *s,
 }
 
 /* Reports the stored work that the way back would lose. */
-static void check_self_healing(const struct survey *s)
+static void check_self_healing(struct survey *s)
 {
     struct describe_self_healing_request body = {0};
-    struct describe_self_healing_response response;
-    read_listing(s, "self-healing goals", WIRE_DESCRIBE_SELF_HEALING, &body,
-                 KAFKA_UNSUPPORTED_VERSION, &response);
-    FOR_EACH_ITEM(goal, response.goals) {
+    const struct describe_self_healing_response *response = check_listing(
+        s, ADMIN_CALL(survey_ask(s, "cluster", "self-healing goals"), describe_self_healing, &body),
+        KAFKA_UNSUPPORTED_VERSION);
+    FOR_EACH_ITEM(goal, response->goals) {
         check_goal(s, goal);
     }
 }
 
-static void check_restores(const struct survey *s)
+static void check_restores(struct survey *s)
 {
     struct describe_restores_request body = {0};
-    struct describe_restores_response response;
-    read_listing(s, "restores", WIRE_DESCRIBE_RESTORES, &body, KAFKA_NONE, &response);
-    FOR_EACH_ITEM(t, response.topics) {
+    const struct describe_restores_response *response = check_listing(
+        s, ADMIN_CALL(survey_ask(s, "cluster", "restores"), describe_restores, &body), KAFKA_NONE);
+    FOR_EACH_ITEM(t, response->topics) {
         bool depends =
             t->state != RESTORE_DONE ||
             ARRAY_ANY(p, t->partitions.items, t->partitions.count, p->borrowed_segment_count > 0);
         if (depends) {
             migration_report_add(
-                s->report, MIGRATION_BLOCKER, survey_name(s, "topic", t->name),
+                s->report, MIGRATION_BLOCKER, survey_name(s, "topic", t->name.data),
                 "Before going back, let the restore and `barnabas backup claim --borrowed` finish.",
                 "Apache Kafka would misread or delete the objects borrowed from "
                 "the key prefix '%s'.",
-                wire_str_dup(s->arena, t->key_prefix));
+                t->key_prefix.data);
         }
     }
 }
 
-static void check_blocked_users(const struct survey *s)
+static void check_blocked_users(struct survey *s)
 {
-    struct list_blocked_principals_request body = {0};
-    struct list_blocked_principals_response response;
-    read_listing(s, "blocked users", WIRE_LIST_BLOCKED_PRINCIPALS, &body, KAFKA_UNSUPPORTED_VERSION,
-                 &response);
-    FOR_EACH_ITEM(p, response.principals) {
+    const struct list_blocked_principals_response *response =
+        check_listing(s, admin_list_blocked_users(survey_ask(s, "cluster", "blocked users")),
+                      KAFKA_UNSUPPORTED_VERSION);
+    FOR_EACH_ITEM(p, response->principals) {
         migration_report_add(
-            s->report, MIGRATION_WARNING, survey_name(s, "principal", p->name),
+            s->report, MIGRATION_WARNING, survey_name(s, "principal", p->name.data),
             "Before going back, remove its credentials and tokens, or deny it everything with "
             "ACLs.",
             "Under Apache Kafka, a blocked user can log in again.");
     }
 }
 
-static void check_held_topics(const struct survey *s)
+static void check_held_topics(struct survey *s)
 {
     struct list_deleted_topics_request body = {WIRE_STR_NULL, .includes_backups = true};
-    struct list_deleted_topics_response response;
-    read_listing(s, "deleted topics", WIRE_LIST_DELETED_TOPICS, &body, KAFKA_UNSUPPORTED_VERSION,
-                 &response);
-    FOR_EACH_ITEM(t, response.topics) {
+    const struct list_deleted_topics_response *response = check_listing(
+        s, admin_list_deleted_topics(survey_ask(s, "cluster", "deleted topics"), body),
+        KAFKA_UNSUPPORTED_VERSION);
+    FOR_EACH_ITEM(t, response->topics) {
         migration_report_add(
-            s->report, MIGRATION_WARNING, survey_name(s, "topic", t->name),
+            s->report, MIGRATION_WARNING, survey_name(s, "topic", t->name.data),
             "Before going back, run `barnabas topic undelete` or `barnabas topic purge`.",
             "Under Apache Kafka, a deleted topic can no longer be undeleted or "
             "restored.");
     }
-    if (response.renamed_tiered_count > 0) {
+    if (response->renamed_tiered_count > 0) {
         migration_report_add(
             s->report, MIGRATION_WARNING, "cluster",
             "Before going back, delete each, and undelete it with --as and its first name.",
@@ -321,13 +254,13 @@ static void check_held_topics(const struct survey *s)
     }
 }
 
-static void check_policies(const struct survey *s)
+static void check_policies(struct survey *s)
 {
     struct describe_policies_request body = {0};
-    struct describe_policies_response response;
-    read_listing(s, "policies", WIRE_DESCRIBE_POLICIES, &body, KAFKA_UNSUPPORTED_VERSION,
-                 &response);
-    if (response.rules.count > 0) {
+    const struct describe_policies_response *response =
+        check_listing(s, ADMIN_CALL(survey_ask(s, "cluster", "policies"), describe_policies, &body),
+                      KAFKA_UNSUPPORTED_VERSION);
+    if (response->rules.count > 0) {
         migration_report_add(
             s->report, MIGRATION_WARNING, "cluster",
             "Before going back, replace the rules in `barnabas policy list` with plug-ins or ACLs.",
@@ -335,79 +268,70 @@ static void check_policies(const struct survey *s)
     }
 }
 
-static void check_brokers(const struct survey *s, const struct describe_cluster_response *cluster)
+static void check_brokers(struct survey *s, const struct admin_cluster *cluster)
 {
     const char *static_voters = "";
-    FOR_EACH_ITEM(broker, cluster->brokers) {
+    FOR_EACH_ITEM(broker, cluster->nodes) {
         if (broker->is_fenced) {
             migration_report_add(
-                s->report, MIGRATION_UNCHECKED, survey_node_name(s, broker->broker_id),
-                arena_printf(s->arena,
+                s->report, MIGRATION_UNCHECKED, survey_node_name(s, broker->id),
+                arena_printf(s->admin.arena,
                              "Start the broker, or remove it with `barnabas broker unregister %d`.",
-                             (int)broker->broker_id),
+                             (int)broker->id),
                 "A fenced broker cannot be read.");
             continue;
         }
-        const char *voters = check_node(s, broker->broker_id);
+        const char *voters = check_node(s, broker->id);
         static_voters = voters != NULL ? voters : static_voters;
     }
     check_controllers(s, cluster, static_voters);
-    struct metadata_request body = {.topics.count = -1};
-    struct metadata_response metadata;
-    struct survey_request r = {"cluster", "topics", -1, WIRE_METADATA, .body = &body};
-    if (survey_call(s, &r, &metadata) && survey_succeeded(s, &r, metadata.error_code)) {
-        survey_topics(s, &metadata);
+    const struct admin_metadata *metadata = admin_list_topics(survey_ask(s, "cluster", "topics"));
+    if (survey_check(s, &metadata->result)) {
+        survey_topics(s, metadata);
     }
     check_quotas(s);
     check_acls(s);
 }
 
-static void check_cluster(const struct survey *s)
+static void check_cluster(struct survey *s)
 {
-    struct api_versions_request hello;
-    struct api_versions_response versions;
-    wire_defaults(&wire_api_versions_request, &hello);
-    hello.client_software_name = wire_str("barnabas");
-    hello.client_software_version = wire_str(version_release());
-    struct survey_request r = {"cluster", "feature levels", -1, WIRE_API_VERSIONS, .body = &hello};
-    if (!survey_call(s, &r, &versions) || !survey_succeeded(s, &r, versions.error_code)) {
+    auto versions = admin_describe_versions(survey_ask(s, "cluster", "feature levels"));
+    if (!survey_check(s, &versions->result)) {
         return;
     }
-    if (!offers(&versions, WIRE_DESCRIBE_QUORUM, 0)) {
+    if (!admin_versions_offer(versions, WIRE_DESCRIBE_QUORUM, 0)) {
         report_zookeeper(s, "cluster");
         return;
     }
-    check_features(s, &versions);
-    bool of_brokers = offers(&versions, WIRE_METADATA, 0);
-    struct describe_cluster_request body = {
-        .endpoint_type = of_brokers ? ENDPOINT_BROKERS : ENDPOINT_CONTROLLERS,
-        .include_fenced_brokers = of_brokers && offers(&versions, WIRE_DESCRIBE_CLUSTER, 2)};
-    struct describe_cluster_response cluster;
-    r = (struct survey_request){"cluster", "list of nodes", -1, WIRE_DESCRIBE_CLUSTER,
-                                .body = &body};
-    if (!survey_call(s, &r, &cluster) || !survey_succeeded(s, &r, cluster.error_code)) {
+    check_features(s, versions);
+    bool of_brokers = admin_versions_offer(versions, WIRE_METADATA, 0);
+    struct admin_cluster_query query = {
+        .of_controllers = !of_brokers,
+        .with_fenced = of_brokers && admin_versions_offer(versions, WIRE_DESCRIBE_CLUSTER, 2)};
+    auto cluster = admin_describe_cluster(survey_ask(s, "cluster", "list of nodes"), query);
+    if (!survey_check(s, &cluster->result)) {
         return;
     }
     if (of_brokers) {
-        check_brokers(s, &cluster);
-        if (offers(&versions, WIRE_DESCRIBE_SELF_HEALING, 0)) {
+        check_brokers(s, cluster);
+        if (admin_versions_offer(versions, WIRE_DESCRIBE_SELF_HEALING, 0)) {
             check_self_healing(s);
         }
-        if (offers(&versions, WIRE_DESCRIBE_RESTORES, 0)) {
+        if (admin_versions_offer(versions, WIRE_DESCRIBE_RESTORES, 0)) {
             check_restores(s);
         }
-        if (offers(&versions, WIRE_LIST_BLOCKED_PRINCIPALS, 0)) {
+        if (admin_versions_offer(versions, WIRE_LIST_BLOCKED_PRINCIPALS, 0)) {
             check_blocked_users(s);
         }
-        if (offers(&versions, WIRE_DESCRIBE_POLICIES, 0)) {
+        if (admin_versions_offer(versions, WIRE_DESCRIBE_POLICIES, 0)) {
             check_policies(s);
         }
-        if (offers(&versions, WIRE_LIST_DELETED_TOPICS, 0)) {
+        if (admin_versions_offer(versions, WIRE_LIST_DELETED_TOPICS, 0)) {
             check_held_topics(s);
         }
     } else {
-        FOR_EACH_ITEM(controller, cluster.brokers) {
-            check_node(s, controller->broker_id);
+        FOR_EACH_ITEM(controller, cluster->nodes) {
+            check_node(s, controller->id);
         }
         migration_report_add(s->report, MIGRATION_UNCHECKED, "cluster",
                              "Also run the check with -b set to a broker.",
@@ -419,15 +343,10 @@ void migration_survey(const char *bootstrap, struct connection_options *connecti
                       int64_t timeout_ms, void (*progress)(const char *object),
                       struct migration_report *report)
 {
-    struct session session;
-    struct survey s = {.session = &session,
-                       .connection = connection,
-                       .timeout_ms = timeout_ms,
-                       .progress = progress,
-                       .report = report,
-                       .arena = &report->arena};
-    if (open_session(&s, "cluster", bootstrap)) {
+    struct target target = {.bootstrap = bootstrap, .connection = connection, .read_only = true};
+    LOCAL_ADMIN(admin, &target, timeout_ms);
+    struct survey s = {admin, connection, progress, .report = report};
+    if (can_connect(&s, "cluster")) {
         check_cluster(&s);
-        session_close(&session);
     }
 }

@@ -13,21 +13,16 @@
 #include <fnmatch.h>
 #include <jansson.h>
 
-#include "common/wire/messages/describe_configs.h"
-#include "common/wire/messages/incremental_alter_configs.h"
-#include "common/wire/messages/list_offsets.h"
-#include "common/wire/messages/offset_fetch.h"
 #include "common/wire/mirror.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/groups.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/mirror/kinds.h"
-#include "console/features/settings/resource_requests.h"
-
-enum { OFFSET_FETCH_BY_NAME_MAX = 7, TIMESTAMP_LATEST = -1 };
 
 /* Names and patterns. */
 struct selection {
@@ -78,8 +73,7 @@ struct survey {
 /* The requests to one broker about the partitions that it leads. */
 struct leader_query {
     int32_t broker;
-    struct describe_configs_request configs;
-    struct list_offsets_request offsets;
+    struct admin_partitions partitions;
 };
 
 /* The data of a row, which is not compared, because a running mirror moves the ends. */
@@ -130,112 +124,102 @@ static struct partition_state *find_partition(const struct topic_state *t, int32
                                                                          : NULL;
 }
 
-static void read_ends(struct action_query *q, const void *response, UNUSED void *item)
+static void read_ends(struct action_query *q, const struct admin_result *result, UNUSED void *item)
 {
-    FOR_EACH_ITEM(topic, ((const struct list_offsets_response *)response)->topics) {
-        const struct topic_state *t = find_topic(q->data, wire_str_dup(&q->arena, topic->name));
-        FOR_EACH_ITEM(from, topic->partitions) {
-            struct partition_state *p = find_partition(t, from->partition_index);
-            if (p != NULL && from->error_code == KAFKA_NONE && from->offset >= 0) {
-                p->ends.end = from->offset;
-            }
+    FOR_EACH_ITEM(end, result->entries) {
+        struct partition_state *p = find_partition(find_topic(q->data, end->name), end->partition);
+        if (p != NULL && end->code == KAFKA_NONE && end->offset >= 0) {
+            p->ends.end = end->offset;
         }
     }
 }
 
 /* `item` is the leader that has responded, or NULL. */
-static void read_sources(struct action_query *q, const void *response, void *item)
+static void read_sources(struct action_query *q, const struct admin_result *result, void *item)
 {
     const struct leader_query *leader = item;
-    FOR_EACH_ITEM(result, ((const struct describe_configs_response *)response)->results) {
-        struct topic_state *t = find_topic(q->data, wire_str_dup(&q->arena, result->resource_name));
-        if (t == NULL || (leader != NULL && result->error_code != KAFKA_NONE)) {
+    FOR_EACH_ITEM(topic, *(const struct admin_configs *)result) {
+        struct topic_state *t = find_topic(q->data, topic->name);
+        if (t == NULL || (leader != NULL && topic->code != KAFKA_NONE)) {
             continue;
         }
-        const struct describe_configs_response_config *source =
-            ARRAY_FIND(c, result->configs.items, result->configs.count,
-                       wire_str_is(c->name, MIRROR_SOURCE_SETTING) && c->value.size > 0);
+        const char *source = admin_config_value(topic, MIRROR_SOURCE_SETTING);
         t->is_described = true;
-        t->error = leader == NULL ? result->error_code : t->error;
-        t->source = source != NULL ? wire_str_dup(&q->arena, source->value) : t->source;
+        t->error = leader == NULL ? topic->code : t->error;
+        t->source = text_or(source, t->source);
         FOR_EACH_MUTABLE(p, t->partitions, leader != NULL ? t->partition_count : 0) {
             p->leader_is_promoted |= p->leader == leader->broker && source == NULL;
         }
     }
     if (leader != NULL) {
-        action_query_send(q, cluster_broker(leader->broker), WIRE_LIST_OFFSETS, INT16_MAX,
-                          &leader->offsets, read_ends, NULL);
+        admin_list_offsets(action_query_admin(q, read_ends, NULL), leader->broker,
+                           leader->partitions, ADMIN_HIGH_WATERMARK);
     }
 }
 
-static void read_reports(struct action_query *q, const void *response, UNUSED void *item)
+static void read_reports(struct action_query *q, const struct admin_result *result,
+                         UNUSED void *item)
 {
-    const struct offset_fetch_response *reports = response;
     struct survey *survey = q->data;
     survey->time_ms = q->started_ms;
-    survey->has_reports = reports->error_code == KAFKA_NONE;
-    FOR_EACH_ITEM(topic, reports->topics) {
-        struct topic_state *t = find_topic(survey, wire_str_dup(&q->arena, topic->name));
-        FOR_EACH_ITEM(from, topic->partitions) {
-            struct partition_state *p = find_partition(t, from->partition_index);
-            struct mirror_report report;
-            if (p == NULL || from->metadata.size <= 0 ||
-                !mirror_report_parse(wire_str_dup(&q->arena, from->metadata), &report)) {
-                continue;
-            }
-            t->offsets_time_ms = t->has_report ? MIN(t->offsets_time_ms, report.offsets_time_ms)
-                                               : report.offsets_time_ms;
-            t->has_report = true;
-            t->is_incomplete |= report.state == MIRROR_INCOMPLETE;
-            if (report.differences[0] != '\0') {
-                t->differences = arena_strdup(&q->arena, report.differences);
-            }
-            p->ends.missing_from = report.missing_from;
-            p->ends.missing_to = report.missing_to;
-            p->ends.copied_end = report.copied_end >= 0 ? report.copied_end : MODEL_UNKNOWN;
-            p->ends.source_end = report.source_end >= 0 ? report.source_end : MODEL_UNKNOWN;
-            /* OffsetFetch gives no commit time, so this compares the mirror's clock with ours. */
-            if (report.source_end >= 0 && report.time_ms > 0) {
-                p->ends.seen_age_ms =
-                    MAX(report.seen_age_ms, 0) + MAX(q->started_ms - report.time_ms, 0);
-            }
+    survey->has_reports = result->code == KAFKA_NONE;
+    FOR_EACH_ITEM(from, result->entries) {
+        struct topic_state *t = find_topic(survey, from->name);
+        struct partition_state *p = find_partition(t, from->partition);
+        struct mirror_report report;
+        if (p == NULL || from->metadata[0] == '\0' ||
+            !mirror_report_parse(from->metadata, &report)) {
+            continue;
+        }
+        t->offsets_time_ms = t->has_report ? MIN(t->offsets_time_ms, report.offsets_time_ms)
+                                           : report.offsets_time_ms;
+        t->has_report = true;
+        t->is_incomplete |= report.state == MIRROR_INCOMPLETE;
+        if (report.differences[0] != '\0') {
+            t->differences = arena_strdup(&q->arena, report.differences);
+        }
+        p->ends.missing_from = report.missing_from;
+        p->ends.missing_to = report.missing_to;
+        p->ends.copied_end = report.copied_end >= 0 ? report.copied_end : MODEL_UNKNOWN;
+        p->ends.source_end = report.source_end >= 0 ? report.source_end : MODEL_UNKNOWN;
+        /* OffsetFetch gives no commit time, so this compares the mirror's clock with ours. */
+        if (report.source_end >= 0 && report.time_ms > 0) {
+            p->ends.seen_age_ms =
+                MAX(report.seen_age_ms, 0) + MAX(q->started_ms - report.time_ms, 0);
         }
     }
 }
 
-static void request_source(struct arena *arena, struct describe_configs_request *body,
-                           const struct topic_state *t)
+/* `leader` may be NULL. */
+static void request_sources(struct action_query *q, const char *const names[], int count,
+                            struct leader_query *leader)
 {
-    struct wire_str key = wire_str(MIRROR_SOURCE_SETTING);
-    *PUSH_ITEM(arena, body->resources) = (struct describe_configs_request_resource){
-        .resource_type = CONFIG_RESOURCE_TOPIC,
-        .resource_name = wire_str(t->name),
-        .configuration_keys = {arena_dup(arena, &key, sizeof key), 1}};
+    static const char *const keys[] = {MIRROR_SOURCE_SETTING, NULL};
+    struct admin admin = action_query_admin(q, read_sources, leader);
+    admin_describe_configs(leader != NULL ? admin_at(admin, cluster_broker(leader->broker)) : admin,
+                           CONFIG_RESOURCE_TOPIC, names, count,
+                           (struct admin_config_query){.keys = keys});
 }
 
 static void query_leader(struct action_query *q, int32_t broker)
 {
     struct leader_query *leader = arena_alloc(&q->arena, sizeof *leader);
+    const char **names = NULL;
+    int count = 0;
     leader->broker = broker;
-    leader->offsets.replica_id = -1;
     FOR_EACH_ITEM(t, *(const struct survey *)q->data) {
-        struct list_offsets_request_topic topic = {.name = wire_str(t->name)};
+        int earlier_count = leader->partitions.count;
         for (int i = 0; i < t->partition_count; i++) {
             if (t->partitions[i].leader == broker) {
-                *PUSH_ITEM(&q->arena, topic.partitions) =
-                    (struct list_offsets_request_partition){.partition_index = i,
-                                                            .current_leader_epoch = -1,
-                                                            .timestamp = TIMESTAMP_LATEST};
+                ADMIN_ADD_PARTITION(&q->arena, leader->partitions, t->name, i);
             }
         }
-        if (topic.partitions.count > 0) {
-            *PUSH_ITEM(&q->arena, leader->offsets.topics) = topic;
-            request_source(&q->arena, &leader->configs, t);
+        if (leader->partitions.count > earlier_count) {
+            *ARENA_PUSH(&q->arena, names, count) = t->name;
         }
     }
-    if (leader->offsets.topics.count > 0) {
-        action_query_send(q, cluster_broker(broker), WIRE_DESCRIBE_CONFIGS, INT16_MAX,
-                          &leader->configs, read_sources, leader);
+    if (count > 0) {
+        request_sources(q, names, count, leader);
     }
 }
 
@@ -269,21 +253,17 @@ static struct survey *select_topics(struct arena *arena, const struct selection 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
 {
     struct survey *survey = q->data = select_topics(&q->arena, spec->data, m);
-    struct describe_configs_request *sources = arena_alloc(&q->arena, sizeof *sources);
-    struct offset_fetch_request reports = {.group_id = wire_str(MIRROR_REPORT_GROUP),
-                                           .topics.count = -1};
+    const char **names = NULL;
+    int count = 0;
     q->is_optional = true;
     if (survey->count == 0) {
         return;
     }
     FOR_EACH_ITEM(t, *survey) {
-        request_source(&q->arena, sources, t);
+        *ARENA_PUSH(&q->arena, names, count) = t->name;
     }
-    action_query_send(q, cluster_any(), WIRE_DESCRIBE_CONFIGS, INT16_MAX, sources, read_sources,
-                      NULL);
-    action_query_send(q, cluster_coordinator(MIRROR_REPORT_GROUP), WIRE_OFFSET_FETCH,
-                      OFFSET_FETCH_BY_NAME_MAX, arena_dup(&q->arena, &reports, sizeof reports),
-                      read_reports, NULL);
+    request_sources(q, names, count, NULL);
+    admin_fetch_offsets(action_query_admin(q, read_reports, NULL), MIRROR_REPORT_GROUP);
     FOR_EACH(b, m->brokers, m->broker_count) {
         query_leader(q, b->id);
     }
@@ -532,6 +512,17 @@ static const struct partition_state *find_row(const struct action *a, const stru
                                                            : NULL;
 }
 
+/* The results are in the order of the request. */
+static void read_removals(struct admin_request *r, const struct admin_result *result)
+{
+    for (int first = 0, topic = 0; first < r->plan->row_count; topic++) {
+        struct admin_entry entry = admin_entry_at(result, topic);
+        for (int end = first + action_rows_of_topic(r->plan, first); first < end; first++) {
+            admin_request_add_row_result(r, first, entry.code, entry.message);
+        }
+    }
+}
+
 static void send_request(struct admin_request *r, const struct action *a)
 {
     static struct config_change removal = {MIRROR_SOURCE_SETTING, NULL};
@@ -548,19 +539,8 @@ static void send_request(struct admin_request *r, const struct action *a)
             *ends_of(row) = (struct row_ends){p->ends, .earlier_end = p->ends.end};
         }
     }
-    resource_requests_alter_configs(r, cluster_any(), CONFIG_RESOURCE_TOPIC, topics, count);
-}
-
-/* The results are in the order of the request. */
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct incremental_alter_configs_response *response = body;
-    for (int first = 0, topic = 0; first < r->plan->row_count; topic++) {
-        struct resource_result result = RESOURCE_RESULT_AT(response->responses, topic);
-        for (int end = first + action_rows_of_topic(r->plan, first); first < end; first++) {
-            admin_request_add_row_result(r, first, result.code, result.message);
-        }
-    }
+    admin_alter_configs(admin_request_admin(r, read_removals), CONFIG_RESOURCE_TOPIC, topics,
+                        count);
 }
 
 /* Returns a row whose available leader has not confirmed the promotion and its end, or NULL. */
@@ -641,9 +621,8 @@ static const char *advise(enum kafka_error code)
     .data_size = sizeof(struct selection), .parse = parse, .reads.query = query,                   \
     .reads.extra_timeout_ms = ADMIN_CLIENT_TIMEOUT_MS, .plan = plan_promotion,                     \
     .preview.row_json = encode_row, .preview.kafka_command = format_kafka_command,                 \
-    .send = send_request, .read_response = read_response, .can_validate = true,                    \
-    .advance = await_leaders, .verify = verify, .outcome.done = announce,                          \
-    .outcome.api = "IncrementalAlterConfigs", .outcome.advice = advise,                            \
+    .send = send_request, .can_validate = true, .advance = await_leaders, .verify = verify,        \
+    .outcome.done = announce, .outcome.api = "IncrementalAlterConfigs", .outcome.advice = advise,  \
     .replay.irreversible = "a promoted topic cannot become a mirror topic again"
 
 const struct action_ops action_mirror_failover = {

@@ -1,5 +1,6 @@
 #include "console/base/advice.h"
 #include "console/base/clock.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/output/print_action.h"
 #include "console/core/app/output/print_view_once.h"
@@ -8,7 +9,6 @@
 #include "console/core/health/group_causes.h"
 #include "console/core/health/group_progress.h"
 #include "console/core/health/voters.h"
-#include "console/core/poller/session.h"
 #include "console/core/poller/stored_copies.h"
 #include "console/core/prediction/outage.h"
 #include "console/core/snapshot/broker_status.h"
@@ -334,16 +334,6 @@ static void print_causes(const struct model *m, const struct target *t)
     }
 }
 
-static void on_store_described(void *ctx, const struct client_result *result)
-{
-    struct stored_copies *copies = ctx;
-    if (result->response == NULL) {
-        err_set(&copies->error, "%s", result->error_message);
-    } else {
-        (void)stored_copies_advance(copies, result->response);
-    }
-}
-
 /* Appends what the object store has of the first offline partition that it has at all. This is only
  * advice, so a store that fails or a missing right must not delay or change the report. */
 static void add_stored_copy(const struct options *o, const struct model *m, char summary[TEXT_MAX])
@@ -362,17 +352,13 @@ static void add_stored_copy(const struct options *o, const struct model *m, char
     }
     const struct stored_copy *found = NULL;
     int64_t deadline_ms = clock_ms() + STORE_READ_MS;
-    struct session session;
-    session_open(&session, NULL, NULL);
-    bool is_connected = session_connect(&session, &o->target, &copies->error) == ERR_NONE;
-    while (is_connected && found == NULL && copies->read_count < copies->count &&
-           copies->error.text[0] == '\0' && clock_ms() < deadline_ms) {
-        session_call(&session, cluster_any(),
-                     client_request_of(WIRE_DESCRIBE_BACKUP, &copies->request, STORE_READ_MS,
-                                       on_store_described, copies));
+    LOCAL_ADMIN(admin, &o->target, STORE_READ_MS);
+    bool continues = copies->count > 0;
+    while (continues && found == NULL && clock_ms() < deadline_ms) {
+        const struct admin_result *page = admin_describe_backup(admin, copies->request);
+        continues = page->error == ERR_NONE && stored_copies_advance(copies, page->response);
         found = ARRAY_FIND(copy, copies->items, copies->read_count, copy->end_offset > 0);
     }
-    session_close(&session);
     if (found != NULL) {
         text_add(summary, ": %s-%d is offline, and the object store has it %s", found->topic,
                  (int)found->partition, stored_copies_format(found, TEXT_BUFFER));

@@ -3,6 +3,7 @@
 
 #include "common/wire/messages/acknowledge_losses.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/call.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/poller/responses/history.h"
 #include "console/core/text/timeline_text.h"
@@ -12,7 +13,6 @@ enum { MAX_LISTED = 6 };
 
 struct report {
     int32_t broker;
-    struct describe_history_request request;
     struct acknowledge_losses_request acknowledgement;
     int64_t count;
     const char *listed[MAX_LISTED];
@@ -25,10 +25,10 @@ struct reports {
     bool is_early; /* The snapshot did not yet tell which brokers keep a history. */
 };
 
-static void read_report(struct action_query *q, const void *response, void *item)
+static void read_report(struct action_query *q, const struct admin_result *result, void *item)
 {
     static const struct model no_nodes;
-    const struct describe_history_response *r = response;
+    const struct describe_history_response *r = result->response;
     struct report *report = item;
     if (r->error_code != KAFKA_NONE) {
         err_set(&q->error, "broker %d refused DescribeHistory: %s", (int)report->broker,
@@ -61,10 +61,10 @@ static void query(struct action_query *q, UNUSED const struct action_spec *spec,
         if (s != NULL && s->state == HISTORY_READ) {
             struct report *r = &all->items[all->count++];
             r->broker = b->id;
-            r->request = (struct describe_history_request){
+            struct describe_history_request body = {
                 .max_events = MAX_LISTED, .object_name = wire_str(""), .only_unacknowledged = true};
-            action_query_send(q, cluster_broker(b->id), WIRE_DESCRIBE_HISTORY, 0, &r->request,
-                              read_report, r);
+            ADMIN_CALL(action_query_admin(q, read_report, r), describe_history, &body,
+                       .node = cluster_broker(b->id));
         }
     }
 }
@@ -130,8 +130,8 @@ static void send_requests(struct admin_request *r, UNUSED const struct action *a
 {
     for (int i = r->batch.from; i < r->batch.to; i++) {
         const struct report *report = r->plan->rows[i].data;
-        admin_request_send(r, cluster_broker(report->broker), WIRE_ACKNOWLEDGE_LOSSES, 0,
-                           &report->acknowledgement);
+        ADMIN_CALL(admin_request_admin(r, NULL), acknowledge_losses, &report->acknowledgement,
+                   .node = cluster_broker(report->broker));
     }
 }
 

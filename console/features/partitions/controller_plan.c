@@ -1,6 +1,8 @@
 #include "console/features/partitions/controller_plan.h"
 
 #include "common/wire/kafka_error.h"
+#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/healing.h"
 
 void controller_plan_resolve(struct action_spec *spec, const struct model *m,
@@ -14,9 +16,9 @@ void controller_plan_resolve(struct action_spec *spec, const struct model *m,
     }
 }
 
-static void read_response(struct action_query *q, const void *body, void *item)
+static void read_response(struct action_query *q, const struct admin_result *result, void *item)
 {
-    const struct alter_self_healing_response *response = body;
+    const struct alter_self_healing_response *response = result->response;
     struct controller_plan *out = item;
     struct arena *arena = &q->action->spec.arena;
     enum kafka_error code = response->error_code;
@@ -25,7 +27,7 @@ static void read_response(struct action_query *q, const void *body, void *item)
     if (code == KAFKA_INVALID_REQUEST || code == KAFKA_INVALID_REPLICATION_FACTOR) {
         out->refusal = wire_str_dup(arena, response->error_message);
     } else if (code == KAFKA_NONE && response->preview.state == HEALING_PREVIEW_READY) {
-        response = restore_api_copy_response(WIRE_ALTER_SELF_HEALING, body, arena, &q->error);
+        response = admin_call_copy(result->api->response, response, arena);
         out->preview = &response->preview;
     }
 }
@@ -51,8 +53,7 @@ void controller_plan_query(struct action_query *q, const struct action_spec *spe
         .validate_only = true,
         .preview_id = out->asked_ms};
     q->is_optional = true; /* The next query repeats a request that fails. */
-    action_query_send(q, cluster_any(), WIRE_ALTER_SELF_HEALING, 0,
-                      arena_dup(&q->arena, &body, sizeof body), read_response, out);
+    admin_alter_self_healing(action_query_admin(q, read_response, out), body);
 }
 
 struct planning_outcome *controller_plan_outcomes(const struct controller_plan *from,

@@ -11,9 +11,10 @@
  * enforced. If the controller elects another replica, the outcome says so and counts that loss. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_configs.h"
 #include "console/base/clock.h"
 #include "console/base/config_value.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/poller/stored_copies.h"
@@ -76,52 +77,34 @@ static bool is_selected(const struct action_spec *spec, const struct model_parti
            (spec->topic[0] == '\0' || strcmp(spec->topic, p->topic->name) == 0);
 }
 
-static void read_config(struct action_query *q, const void *body, void *broker)
+static void read_config(struct action_query *q, const struct admin_result *result, void *broker)
 {
-    const struct describe_configs_response *r = body;
+    const struct admin_resource *configs = ((const struct admin_configs *)result)->items;
+    const char *set_aside_ms = admin_config_value(configs, SET_ASIDE_CONFIG);
     struct survey *survey = q->data;
-    if (r->results.count != 1) {
-        return;
+    if (set_aside_ms != NULL) {
+        survey->plain_brokers--;
+        survey->set_aside_ms = MAX(survey->set_aside_ms, config_value_number(set_aside_ms));
     }
-    const struct describe_configs_response_result *result = r->results.items;
-    survey->plain_brokers -= ARRAY_ANY(c, result->configs.items, result->configs.count,
-                                       wire_str_is(c->name, SET_ASIDE_CONFIG) && c->value.size > 0);
-    FOR_EACH_ITEM(c, result->configs) {
-        if (wire_str_is(c->name, SET_ASIDE_CONFIG) && c->value.size > 0) {
-            survey->set_aside_ms =
-                MAX(survey->set_aside_ms, config_value_number(wire_str_dup(&q->arena, c->value)));
-        }
-    }
-    if (ARRAY_ANY(c, result->configs.items, result->configs.count,
-                  wire_str_is(c->name, STORE_WAIT_CONFIG) && c->value.size > 0 &&
-                      !wire_str_is(c->value, "0"))) {
+    if (strcmp(text_or(admin_config_value(configs, STORE_WAIT_CONFIG), "0"), "0") != 0) {
         survey->loading_brokers[survey->loading_count++] = *(const int32_t *)broker;
     }
 }
 
 static void request_config(struct action_query *q, int32_t broker)
 {
-    struct describe_configs_request *body = arena_alloc(&q->arena, sizeof *body);
-    struct wire_str keys[] = {wire_str(SET_ASIDE_CONFIG), wire_str(STORE_WAIT_CONFIG)};
-    struct describe_configs_request_resource resource = {
-        .resource_type = CONFIG_RESOURCE_BROKER,
-        .resource_name = wire_str(arena_printf(&q->arena, "%d", (int)broker)),
-        .configuration_keys = {arena_dup(&q->arena, keys, sizeof keys), ARRAY_LENGTH(keys)}};
-    body->resources.items = arena_dup(&q->arena, &resource, sizeof resource);
-    body->resources.count = 1;
-    action_query_send(q, cluster_broker(broker), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body,
-                      read_config, arena_dup(&q->arena, &broker, sizeof broker));
+    static const char *const keys[] = {SET_ASIDE_CONFIG, STORE_WAIT_CONFIG, NULL};
+    admin_describe_broker(
+        action_query_admin(q, read_config, arena_dup(&q->arena, &broker, sizeof broker)), broker,
+        keys);
 }
 
-static void read_store(struct action_query *q, const void *response, void *item)
+static void read_store(struct action_query *q, const struct admin_result *result, void *item)
 {
     struct stored_copies *c = item;
-    if (response == NULL ||
-        (stored_copies_advance(c, response) && clock_ms() - q->started_ms < STORE_READ_MS)) {
-        /* The request can outlive the action, which owns the list. */
-        struct describe_backup_request *body = arena_dup(&q->arena, &c->request, sizeof *body);
-        body->cluster_id = wire_str(wire_str_dup(&q->arena, body->cluster_id));
-        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_store, c);
+    if (result == NULL || (stored_copies_advance(c, result->response) &&
+                           clock_ms() - q->started_ms < STORE_READ_MS)) {
+        admin_describe_backup(action_query_admin(q, read_store, c), c->request);
     }
 }
 

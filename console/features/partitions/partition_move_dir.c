@@ -7,7 +7,7 @@
  * the change journal with the current directories, so an undo also cancels the unfinished moves. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/alter_replica_log_dirs.h"
+#include "console/client/admin/partitions.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
@@ -296,46 +296,17 @@ static const char *advice(enum kafka_error code)
     }
 }
 
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct alter_replica_log_dirs_response *response = body;
-    FOR_EACH_ITEM(t, response->results) {
-        FOR_EACH_ITEM(p, t->partitions) {
-            admin_request_add_result(r, t->topic_name, p->partition_index, p->error_code,
-                                     WIRE_STR_NULL);
-        }
-    }
-}
-
-/* Directories and topics are keys in Kafka's request, so each must appear only once. The rows of a
- * topic are adjacent. */
-static void add_row(struct admin_request *r, struct alter_replica_log_dirs_request *body, int index)
-{
-    const struct action_row *row = &r->plan->rows[index];
-    struct alter_replica_log_dirs_request_dir *dir = body->dirs.items;
-    while (dir->topics.count > 0 && !wire_str_is(dir->path, row->to_text)) {
-        dir++;
-    }
-    if (dir->topics.count == 0) {
-        body->dirs.count++;
-        dir->path = wire_str(row->to_text);
-        ITEMS_RESERVE(&r->arena, dir->topics, r->plan->row_count);
-    }
-    ADMIN_ADD_PARTITION(r, dir->topics, name, row->topic, action_rows_of_topic(r->plan, index),
-                        row->partition);
-}
-
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct alter_replica_log_dirs_request *body = arena_alloc(&r->arena, sizeof *body);
-    ITEMS_RESERVE(&r->arena, body->dirs, a->plan.row_count);
-    for (int i = 0; i < a->plan.row_count; i++) {
-        if (a->plan.rows[i].skip_reason == NULL) {
-            add_row(r, body, i);
+    struct admin_partitions partitions = {0};
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        if (row->skip_reason == NULL) {
+            ADMIN_ADD_PARTITION(&r->arena, partitions, row->topic, row->partition,
+                                .dir = row->to_text);
         }
     }
-    admin_request_send(r, cluster_broker(a->spec.broker), WIRE_ALTER_REPLICA_LOG_DIRS, INT16_MAX,
-                       body);
+    admin_move_replicas(admin_request_admin(r, admin_request_read_rows), a->spec.broker,
+                        partitions);
 }
 
 static void kafka_command(UNUSED const struct action *a, struct bytes *out)
@@ -368,7 +339,6 @@ const struct action_ops action_move_dir = {
     .preview.row = format_row,
     .preview.kafka_command = kafka_command,
     .send = send_request,
-    .read_response = read_response,
     .advance = track_moves,
     .local_copy_rate = copy_rate,
     .verify = verify_moves,

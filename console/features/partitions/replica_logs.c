@@ -9,11 +9,10 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
-#include "common/wire/messages/list_offsets.h"
-#include "console/core/poller/responses/list_offsets_builder.h"
+#include "console/client/admin/call.h"
+#include "console/client/admin/partitions.h"
 
-enum { DEBUGGING_REPLICA_ID = -2, LATEST_TIMESTAMP = -1, PARTITIONS_PER_REQUEST = 500 };
-_Static_assert((int)PARTITIONS_PER_REQUEST <= (int)LIST_OFFSETS_MAX_PARTITIONS, "one request each");
+enum { DEBUGGING_REPLICA_ID = -2, PARTITIONS_PER_REQUEST = 500 };
 enum { FETCH_VERSION = 12 }; /* The only one with both topic names and last_fetched_epoch. */
 
 /* The partitions about which one sequence of requests asks one broker. */
@@ -28,12 +27,11 @@ struct replica_log *replica_logs_find(const struct partition_logs *p, int64_t br
     return ARRAY_FIND(item, p->logs, p->count, item->broker == broker);
 }
 
-static struct replica_log *find_log(const struct reader *r, struct wire_str topic,
-                                    int32_t partition)
+static struct replica_log *find_log(const struct reader *r, const char *topic, int32_t partition)
 {
     for (int i = 0; i < r->count; i++) {
         const struct partition_logs *p = r->partitions[i];
-        if (p->partition == partition && wire_str_is(topic, p->topic)) {
+        if (p->partition == partition && str_equal(topic, p->topic)) {
             return replica_logs_find(p, r->broker);
         }
     }
@@ -70,13 +68,13 @@ static void narrow_search(struct replica_log *log, const struct fetch_response_p
 
 static void request_epochs(struct action_query *q, struct reader *r);
 
-static void read_epochs(struct action_query *q, const void *body, void *reader)
+static void read_epochs(struct action_query *q, const struct admin_result *result, void *reader)
 {
-    const struct fetch_response *response = body;
+    const struct fetch_response *response = result->response;
     bool has_advanced = false;
     FOR_EACH_ITEM(t, response->responses) {
         FOR_EACH_ITEM(part, t->partitions) {
-            struct replica_log *log = find_log(reader, t->topic, part->partition_index);
+            struct replica_log *log = find_log(reader, t->topic.data, part->partition_index);
             if (is_searching(log)) {
                 narrow_search(log, part);
                 has_advanced = true;
@@ -93,46 +91,33 @@ static void read_epochs(struct action_query *q, const void *body, void *reader)
 
 static void request_epochs(struct action_query *q, struct reader *r)
 {
-    struct fetch_request *body = arena_alloc(&q->arena, sizeof *body);
-    struct fetch_request_partition *next = arena_array(&q->arena, (size_t)r->count, sizeof *next);
-    struct fetch_request_topic *t = NULL;
-    wire_defaults(&wire_fetch_request, body);
-    body->replica_id = DEBUGGING_REPLICA_ID;
-    body->topics.items = arena_array(&q->arena, (size_t)r->count, sizeof *t);
+    WIRE_MESSAGE(fetch_request, body);
+    body.replica_id = DEBUGGING_REPLICA_ID;
     for (int i = 0; i < r->count; i++) {
         const struct partition_logs *p = r->partitions[i];
         const struct replica_log *log = replica_logs_find(p, r->broker);
-        if (!is_searching(log)) {
-            continue;
+        if (is_searching(log)) {
+            auto t = ADMIN_TOPIC(&q->arena, body.topics, topic, p->topic);
+            struct fetch_request_partition *next = PUSH_ITEM(&q->arena, t->partitions);
+            wire_struct_defaults(&wire_struct_fetch_request_partition, next);
+            next->partition = p->partition;
+            next->fetch_offset = log->end_offset;
+            next->last_fetched_epoch = tested_epoch(log);
         }
-        if (t == NULL || !wire_str_is(t->topic, p->topic)) {
-            t = &body->topics.items[body->topics.count++];
-            t->topic = wire_str(p->topic);
-            t->partitions.items = next;
-        }
-        wire_struct_defaults(&wire_struct_fetch_request_partition, next);
-        next->partition = p->partition;
-        next->fetch_offset = log->end_offset;
-        next->last_fetched_epoch = tested_epoch(log);
-        next++;
-        t->partitions.count++;
     }
-    if (t != NULL) {
-        action_query_send(q, cluster_broker(r->broker), WIRE_FETCH, FETCH_VERSION, body,
-                          read_epochs, r);
+    if (body.topics.count > 0) {
+        ADMIN_CALL(action_query_admin(q, read_epochs, r), fetch, &body,
+                   .node = cluster_broker(r->broker), .below_version = FETCH_VERSION + 1);
     }
 }
 
-static void read_ends(struct action_query *q, const void *body, void *reader)
+static void read_ends(struct action_query *q, const struct admin_result *result, void *reader)
 {
-    const struct list_offsets_response *response = body;
-    FOR_EACH_ITEM(t, response->topics) {
-        FOR_EACH_ITEM(part, t->partitions) {
-            struct replica_log *log = find_log(reader, t->name, part->partition_index);
-            if (log != NULL) {
-                log->error = part->error_code;
-                log->end_offset = log->error == KAFKA_NONE ? MAX(part->offset, -1) : -1;
-            }
+    FOR_EACH_ITEM(end, result->entries) {
+        struct replica_log *log = find_log(reader, end->name, end->partition);
+        if (log != NULL) {
+            log->error = end->code;
+            log->end_offset = log->error == KAFKA_NONE ? MAX(end->offset, -1) : -1;
         }
     }
     request_epochs(q, reader);
@@ -140,15 +125,13 @@ static void read_ends(struct action_query *q, const void *body, void *reader)
 
 static void request_ends(struct action_query *q, struct reader *r)
 {
-    struct list_offsets_builder b = {0};
+    struct admin_partitions partitions = {0};
     for (int i = 0; i < r->count; i++) {
-        list_offsets_builder_add(&b, r->broker, r->partitions[i]->topic,
-                                 r->partitions[i]->partition);
+        ADMIN_ADD_PARTITION(&q->arena, partitions, r->partitions[i]->topic,
+                            r->partitions[i]->partition);
     }
-    action_query_send(q, cluster_broker(r->broker), WIRE_LIST_OFFSETS, INT16_MAX,
-                      list_offsets_build(&b, 0, DEBUGGING_REPLICA_ID, LATEST_TIMESTAMP, &q->arena),
-                      read_ends, r);
-    list_offsets_builder_free(&b);
+    admin_list_offsets(action_query_admin(q, read_ends, r), r->broker, partitions,
+                       ADMIN_REPLICA_END);
 }
 
 struct partition_logs replica_logs_of(struct action_query *q, const struct model *m,

@@ -4,6 +4,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/skip_damage.h"
+#include "console/client/admin/call.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/snapshot/freshness.h"
@@ -263,8 +264,8 @@ static void send_request(struct admin_request *r, const struct action *a)
                                        .next_offset = range->next_offset,
                                        .accept_unavailable_source =
                                            range->state == DAMAGE_SOURCE_UNAVAILABLE};
-    admin_request_send(r, cluster_broker(range->broker), WIRE_SKIP_DAMAGE, INT16_MAX,
-                       arena_dup(&r->arena, &body, sizeof body));
+    ADMIN_CALL(admin_request_admin(r, NULL), skip_damage, &body,
+               .node = cluster_broker(range->broker));
 }
 
 /* Lists the brokers that still report damage in the skipped range, and returns true if any does. */

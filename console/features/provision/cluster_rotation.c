@@ -4,21 +4,22 @@
  * node that does not respond has not finished, because it could return with any earlier files. */
 #include "console/features/provision/cluster_rotation.h"
 
+#include <uv.h>
+
 #include "common/base/guides.h"
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/alter_user_scram_credentials.h"
-#include "common/wire/messages/describe_cluster.h"
-#include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_delegation_token.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "console/base/advice.h"
 #include "console/base/clock.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/cluster.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/private_apis.h"
+#include "console/client/admin/security.h"
 #include "console/client/config/connection_options.h"
 #include "console/core/poller/responses/numbers.h"
-#include "console/core/poller/session.h"
 #include "console/core/snapshot/model.h"
 
 /* `barnabasd setup` returns before the node has reloaded its files. */
@@ -31,7 +32,7 @@ struct rotation {
     const struct cluster_layout *layout; /* whose files the nodes must use */
     int64_t deadline_ms;                 /* of the wait for that */
     int64_t report_ms;                   /* when to print next what the wait is for */
-    struct session session;
+    struct admin admin;
     bool has_logged_in;
     bool has_other_copy; /* A node has files that this directory has not written. */
     const char *problem; /* of the last request, or NULL */
@@ -44,25 +45,26 @@ static bool leaves_stage(const struct rotation *r)
     return r->layout == &r->dir->before;
 }
 
-static void on_cluster(void *ctx, const struct client_result *result)
+/* This and the other functions that ask the cluster return false, with r->problem, on failure. */
+static bool check_brokers(struct rotation *r)
 {
-    struct rotation *r = ctx;
-    const struct describe_cluster_response *response = result->response;
+    auto cluster = admin_describe_cluster(r->admin, (struct admin_cluster_query){});
     const struct cluster_layout *layout = r->layout;
-    r->has_logged_in = response != NULL;
-    if (response == NULL) {
-        SET_PROBLEM(r, "cannot ask the nodes for their files: %s", result->error_message);
-        return;
+    r->has_logged_in = cluster->result.error == ERR_NONE;
+    r->problem = NULL;
+    if (!r->has_logged_in) {
+        SET_PROBLEM(r, "cannot ask the nodes for their files: %s", cluster->result.message);
     }
-    FOR_EACH_ITEM(broker, response->brokers) {
+    FOR_EACH_ITEM(broker, cluster->nodes) {
         if (leaves_stage(r) &&
-            !ARRAY_ANY(node, layout->nodes, layout->node_count, node->id == broker->broker_id)) {
+            !ARRAY_ANY(node, layout->nodes, layout->node_count, node->id == broker->id)) {
             SET_PROBLEM(r,
                         "broker %d runs, but is not in cluster.json, so it would be locked out: "
                         "retire it first",
-                        broker->broker_id);
+                        broker->id);
         }
     }
+    return r->problem == NULL;
 }
 
 static const char *describe_old_files(const struct rotation *r,
@@ -79,18 +81,21 @@ static const char *describe_old_files(const struct rotation *r,
                              "them, or reload it and read its log";
 }
 
-static void on_statistics(void *ctx, const struct client_result *result)
+static bool check_files(struct rotation *r, int32_t node)
 {
-    struct rotation *r = ctx;
+    LOCAL_ARENA(arena);
+    struct admin admin = admin_at(r->admin, cluster_node(node));
+    admin.arena = &arena;
+    const struct admin_result *result = admin_describe_statistics(admin, STATISTICS_BROKER);
     const struct describe_statistics_response *response = result->response;
-    if (response == NULL || response->broker == NULL) {
+    r->problem = NULL;
+    if (response->broker == NULL) {
         SET_PROBLEM(
             r,
             "does not report its files (%s): set it up and start it, or replace or remove its host",
-            response == NULL ? result->error_message : kafka_error_name(response->error_code));
-        return;
+            result->error != ERR_NONE ? result->message : kafka_error_name(result->code));
+        return false;
     }
-    LOCAL_ARENA(arena);
     struct wire_bytes numbers = response->broker->numbers;
     struct credentials_summary wanted = cluster_layout_summarize(r->layout, &arena);
     struct credentials_summary used = numbers_read_credentials(numbers, &arena);
@@ -103,27 +108,6 @@ static void on_statistics(void *ctx, const struct client_result *result)
                numbers_find(numbers, NUMBERS_CREDENTIALS_VERSION) != wanted.version) {
         r->problem = describe_old_files(r, response->broker);
     }
-}
-
-static void on_password(void *ctx, const struct client_result *result)
-{
-    struct rotation *r = ctx;
-    const struct alter_user_scram_credentials_response *response = result->response;
-    enum kafka_error error = response != NULL && response->results.count == 1
-                                 ? response->results.items->error_code
-                                 : KAFKA_UNKNOWN_SERVER_ERROR;
-    if (error != KAFKA_NONE) {
-        SET_PROBLEM(r, "cannot set the password of " LAYOUT_ADMIN_USER " (%s): repeat the command",
-                    response == NULL ? result->error_message : kafka_error_name(error));
-    }
-}
-
-/* Returns false, with r->problem, if the request has failed. */
-static bool call(struct rotation *r, struct cluster_target to, int16_t api, void *body,
-                 void (*done)(void *ctx, const struct client_result *result))
-{
-    r->problem = NULL;
-    session_call(&r->session, to, client_request_of(api, body, REQUEST_TIMEOUT_MS, done, r));
     return r->problem == NULL;
 }
 
@@ -144,13 +128,11 @@ static bool keep_waiting(struct rotation *r, const char *subject)
 static bool check_nodes(struct rotation *r)
 {
     const struct cluster_layout *layout = r->layout;
-    struct describe_statistics_request body = {.sections = STATISTICS_BROKER};
     int late_count = 0;
     r->deadline_ms = MAX(r->deadline_ms, clock_ms() + RELOAD_WAIT_MS);
     FOR_EACH(node, layout->nodes, layout->node_count) {
         const char *subject = arena_printf(&r->dir->arena, "%s (node %d) ", node->host, node->id);
-        while (!call(r, cluster_node(node->id), WIRE_DESCRIBE_STATISTICS, &body, on_statistics) &&
-               keep_waiting(r, subject)) {
+        while (!check_files(r, node->id) && keep_waiting(r, subject)) {
         }
         if (r->problem != NULL) {
             PRINT_ERROR("%s%s", subject, TEXT_SAFE(r->problem));
@@ -181,14 +163,15 @@ static bool set_password(struct rotation *r, enum sasl_mechanism mechanism)
     uint8_t salted[SCRAM_KEY_BYTES];
     scram_salt_password(mechanism, r->dir->after.credentials.passwords[PASSWORD_ADMIN].current,
                         salt, SCRAM_MIN_ITERATIONS, salted);
-    struct alter_user_scram_credentials_request_upsertion user = {
-        .name = wire_str(LAYOUT_ADMIN_USER),
-        .mechanism = (int8_t)mechanism,
-        .iterations = SCRAM_MIN_ITERATIONS,
-        .salt = {salt.data, (int32_t)salt.size},
-        .salted_password = {salted, (int32_t)scram_key_size(mechanism)}};
-    struct alter_user_scram_credentials_request body = {.upsertions = {&user, 1}};
-    return call(r, cluster_any(), WIRE_ALTER_USER_SCRAM_CREDENTIALS, &body, on_password);
+    const struct admin_result *result = admin_alter_credential(
+        r->admin, (struct admin_credential){LAYOUT_ADMIN_USER, mechanism, SCRAM_MIN_ITERATIONS,
+                                            salt, salted});
+    enum kafka_error code = admin_entry_at(result, 0).code;
+    if (code != KAFKA_NONE) {
+        SET_PROBLEM(r, "cannot set the password of " LAYOUT_ADMIN_USER " (%s): repeat the command",
+                    result->error != ERR_NONE ? result->message : kafka_error_name(code));
+    }
+    return code == KAFKA_NONE;
 }
 
 static bool is_super_user(struct wire_str name)
@@ -196,60 +179,51 @@ static bool is_super_user(struct wire_str name)
     return wire_str_is(name, LAYOUT_ADMIN_USER) || wire_str_is(name, LAYOUT_NODE_USER);
 }
 
-static void on_tokens(void *ctx, const struct client_result *result)
+static bool warn_of_tokens(struct rotation *r)
 {
-    struct rotation *r = ctx;
+    const struct admin_result *result = admin_describe_tokens(r->admin, false);
     const struct describe_delegation_token_response *response = result->response;
-    if (response == NULL) {
+    if (result->error != ERR_NONE) {
         SET_PROBLEM(r, "cannot list the delegation tokens (%s): repeat the command",
-                    result->error_message);
+                    result->message);
     } else if (ARRAY_ANY(token, response->tokens.items, MAX(response->tokens.count, 0),
                          is_super_user(token->principal_name) ||
                              is_super_user(token->token_requester_principal_name))) {
         bytes_printf(&r->dir->warnings, "a super user owns or has created delegation tokens, which "
                                         "a rotation does not end: review `barnabas token list`\n");
     }
+    return result->error == ERR_NONE;
 }
 
-static void on_configs(void *ctx, const struct client_result *result)
+static bool warn_of_jaas_settings(struct rotation *r, int32_t broker)
 {
-    struct rotation *r = ctx;
-    const struct describe_configs_response *response = result->response;
-    if (response == NULL || response->results.count != 1 ||
-        response->results.items->error_code != KAFKA_NONE) {
+    auto described = admin_describe_broker(admin_at(r->admin, cluster_node(broker)), broker, NULL);
+    if (admin_failed(&described->result)) {
         r->problem = "cannot read the settings of a broker: run `barnabas cluster check`, and "
                      "repeat the command";
-        return;
+        return false;
     }
-    struct wire_str broker = response->results.items->resource_name;
-    FOR_EACH_ITEM(config, response->results.items->configs) {
-        const char *name =
-            arena_printf(&r->dir->arena, "%.*s", config->name.size, config->name.data);
-        if (config->config_source == SOURCE_DYNAMIC_BROKER && ends_with(name, "sasl.jaas.config")) {
+    FOR_EACH_ITEM(config, described->items->configs) {
+        if (config->source == SOURCE_DYNAMIC_BROKER &&
+            ends_with(config->name, "sasl.jaas.config")) {
             bytes_printf(&r->dir->warnings,
-                         "broker %.*s has the dynamic setting %s, whose passwords a rotation does "
+                         "broker %d has the dynamic setting %s, whose passwords a rotation does "
                          "not replace: delete it unless it is yours\n",
-                         broker.size, broker.data, TEXT_SAFE(name));
+                         (int)broker, TEXT_SAFE(config->name));
         }
     }
+    return true;
 }
 
 /* The holder of an old credential can have stored a super user's login that `user list` omits. */
 static bool warn_of_stored_logins(struct rotation *r)
 {
     FOR_EACH(node, r->dir->before.nodes, r->dir->before.node_count) {
-        struct describe_configs_request_resource resource = {
-            .resource_type = CONFIG_RESOURCE_BROKER,
-            .resource_name = wire_str(arena_printf(&r->dir->arena, "%d", node->id)),
-            .configuration_keys.count = -1};
-        struct describe_configs_request body = {.resources = {&resource, 1}};
-        if (node->is_broker &&
-            !call(r, cluster_node(node->id), WIRE_DESCRIBE_CONFIGS, &body, on_configs)) {
+        if (node->is_broker && !warn_of_jaas_settings(r, node->id)) {
             return false;
         }
     }
-    struct describe_delegation_token_request body = {.owners.count = -1};
-    return call(r, cluster_any(), WIRE_DESCRIBE_DELEGATION_TOKEN, &body, on_tokens);
+    return warn_of_tokens(r);
 }
 
 static bool leave_stage(struct rotation *r)
@@ -269,9 +243,7 @@ static bool leave_stage(struct rotation *r)
 
 static bool visit_nodes(struct rotation *r)
 {
-    WIRE_MESSAGE(describe_cluster_request, body);
-    return call(r, cluster_any(), WIRE_DESCRIBE_CLUSTER, &body, on_cluster) && check_nodes(r) &&
-           (!leaves_stage(r) || leave_stage(r));
+    return check_brokers(r) && check_nodes(r) && (!leaves_stage(r) || leave_stage(r));
 }
 
 /* Connects with a client file of the directory, through the context's proxy and address map. */
@@ -290,17 +262,17 @@ static enum err visit_nodes_as(struct rotation *r, const struct file_context *na
                  arena_printf(arena, "%s/%s", r->dir->path, file)}},
         .set_count = 1};
     struct context context;
-    session_open(&r->session, NULL, NULL);
     enum err e = context_apply(&target, &context, text);
     e = e == ERR_NONE ? connection_options_new(context.settings, &target.connection, text) : e;
-    e = e == ERR_NONE ? session_connect(&r->session, &target, text) : e;
-    if (e == ERR_NONE && target.read_only) {
-        admin_client_set_read_only(r->session.client);
+    if (e == ERR_NONE) {
+        r->admin = admin_open(&target, REQUEST_TIMEOUT_MS);
+        if (r->admin.invalid_address != NULL) {
+            e = ERR_FAIL(text, ERR_INVALID, "%s", r->admin.invalid_address);
+        } else if (!visit_nodes(r)) {
+            e = ERR_FAIL(text, r->has_other_copy ? ERR_STALE : ERR_BUSY, "%s", r->problem);
+        }
+        admin_close(&r->admin);
     }
-    if (e == ERR_NONE && !visit_nodes(r)) {
-        e = ERR_FAIL(text, r->has_other_copy ? ERR_STALE : ERR_BUSY, "%s", r->problem);
-    }
-    session_close(&r->session);
     connection_options_free(target.connection);
     context_free(&context);
     return e;
@@ -423,48 +395,29 @@ void cluster_rotation_print(const struct options *o, const struct cluster_dir *d
     }
 }
 
-struct removal {
-    int32_t id;
-    const char *host;
-    char *message;
-};
-
-static void on_retired(void *ctx, const struct client_result *result)
-{
-    const struct removal *removal = ctx;
-    const struct describe_statistics_response *response = result->response;
-    if (response == NULL || response->broker == NULL ||
-        numbers_find(response->broker->numbers, NUMBERS_CREDENTIALS_VERSION) <= 0) {
-        return; /* The node is not from `cluster init`. */
-    }
-    LOCAL_ARENA(arena);
-    struct credentials_summary summary =
-        numbers_read_credentials(response->broker->numbers, &arena);
-    const struct credentials_host *listed =
-        ARRAY_FIND(host, summary.hosts, summary.host_count, host->node_id == removal->id);
-    if (listed != NULL || removal->id >= summary.next_node_id) {
-        const char *host =
-            ADVICE_NAME(listed != NULL ? listed->name : text_or(removal->host, "HOST"));
-        text_add(removal->message, " Its files still log in as a super user");
-        advice_add(removal->message,
-                   ", until you set up the other hosts after: barnabas cluster init --remove-host "
-                   "%s --confirm %s --out DIR",
-                   host, host);
-    }
-}
-
 void cluster_rotation_advise_removal(const struct target *target, int32_t id, const char *host,
                                      char message[TEXT_MAX])
 {
-    struct removal removal = {id, host, message};
-    struct describe_statistics_request body = {.sections = STATISTICS_BROKER};
-    struct session session;
-    struct err_text text;
-    session_open(&session, NULL, NULL);
-    if (!target->standard_apis && session_connect(&session, target, &text) == ERR_NONE) {
-        session_call(&session, cluster_any(),
-                     client_request_of(WIRE_DESCRIBE_STATISTICS, &body, REQUEST_TIMEOUT_MS,
-                                       on_retired, &removal));
+    if (target->standard_apis) {
+        return;
     }
-    session_close(&session);
+    LOCAL_ADMIN(admin, target, REQUEST_TIMEOUT_MS);
+    const struct describe_statistics_response *response =
+        admin_describe_statistics(admin, STATISTICS_BROKER)->response;
+    if (response->broker == NULL ||
+        numbers_find(response->broker->numbers, NUMBERS_CREDENTIALS_VERSION) <= 0) {
+        return; /* The node is not from `cluster init`. */
+    }
+    struct credentials_summary summary =
+        numbers_read_credentials(response->broker->numbers, admin.arena);
+    const struct credentials_host *listed =
+        ARRAY_FIND(each, summary.hosts, summary.host_count, each->node_id == id);
+    if (listed != NULL || id >= summary.next_node_id) {
+        const char *name = ADVICE_NAME(listed != NULL ? listed->name : text_or(host, "HOST"));
+        text_add(message, " Its files still log in as a super user");
+        advice_add(message,
+                   ", until you set up the other hosts after: barnabas cluster init --remove-host "
+                   "%s --confirm %s --out DIR",
+                   name, name);
+    }
 }

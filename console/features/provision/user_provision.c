@@ -15,14 +15,13 @@
 #include "common/sasl/jaas.h"
 #include "common/secrets/read_file.h"
 #include "common/secrets/write_file.h"
-#include "common/wire/messages/metadata.h"
+#include "console/client/admin/topics.h"
 #include "console/client/config/client_config.h"
 #include "console/client/config/client_properties.h"
 #include "console/client/config/connection_options.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
 #include "console/core/app/output/print_view_once.h"
-#include "console/core/poller/session.h"
 #include "console/core/snapshot/security.h"
 #include "console/features/provision/commands.h"
 #include "console/features/provision/random_text.h"
@@ -57,7 +56,6 @@ struct provision {
     const char *file_password;   /* NULL unless the file exists. */
     bool has_file;
     bool has_user;
-    bool has_logged_in;                     /* at the last attempt */
     struct action_step grants[GRANT_COUNT]; /* Unused ones have no action. */
 };
 
@@ -413,28 +411,15 @@ static enum err update_ca(struct provision *p)
     return ERR_NONE;
 }
 
-static void on_login(void *ctx, const struct client_result *result)
-{
-    struct provision *p = ctx;
-    p->has_logged_in = result->response != NULL;
-    if (!p->has_logged_in) {
-        err_set(&p->message, "%.480s", result->error_message);
-    }
-}
-
 /* A Metadata request without topics needs no right, so the broker logs no denial for the user. */
 static bool try_login(struct provision *p, const struct target *target)
 {
-    struct metadata_request body = {0};
-    struct session session;
-    p->has_logged_in = false;
-    session_open(&session, NULL, NULL);
-    if (session_connect(&session, target, &p->message) == ERR_NONE) {
-        session_call(&session, cluster_any(),
-                     client_request_of(WIRE_METADATA, &body, p->options->timeout_ms, on_login, p));
+    LOCAL_ADMIN(admin, target, p->options->timeout_ms);
+    const struct admin_result *result = &admin_list_brokers(admin)->result;
+    if (result->error != ERR_NONE) {
+        err_set(&p->message, "%.480s", result->message);
     }
-    session_close(&session);
-    return p->has_logged_in;
+    return result->error == ERR_NONE;
 }
 
 /* Connects with the application's file, through the console's proxy and address map. */

@@ -3,7 +3,7 @@
  * Brokers do not list the registered controllers, so only the response shows whether there was one.
  * Source: Kafka 4.4.0's Admin.unregisterController. */
 
-#include "common/wire/messages/unregister_controller.h"
+#include "console/client/admin/cluster.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/features/quorum/kinds.h"
@@ -45,9 +45,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    ADMIN_BODY(r, unregister_controller_request, body);
-    body->controller_id = a->spec.broker;
-    admin_request_send(r, cluster_any(), WIRE_UNREGISTER_CONTROLLER, INT16_MAX, body);
+    admin_unregister_controller(admin_request_admin(r, NULL), a->spec.broker);
 }
 
 /* The controller responds only after the record has been committed. */

@@ -3,8 +3,7 @@
  * The row's old and new values are the voter's directory id, and its detail holds the listeners.
  * The quorum's leader checks that a new voter is reachable and has caught up. */
 
-#include "common/wire/messages/add_raft_voter.h"
-#include "common/wire/messages/remove_raft_voter.h"
+#include "console/client/admin/cluster.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
@@ -24,7 +23,7 @@ struct voter_change {
 
 /* Parses "NAME://HOST:PORT,..." into `arena`. Returns the number of listeners, or 0 on an error. */
 static int parse_listeners(const char *list, struct arena *arena,
-                           struct add_raft_voter_request_listener out[MAX_LISTENERS])
+                           struct admin_listener out[MAX_LISTENERS])
 {
     int count = 0;
     for (char *rest = arena_strdup(arena, list); rest != NULL; count++) {
@@ -39,8 +38,7 @@ static int parse_listeners(const char *list, struct arena *arena,
         for (char *c = name; *c != '\0'; c++) {
             *c = *c >= 'a' && *c <= 'z' ? (char)(*c - 'a' + 'A') : *c; /* As ListenerName does. */
         }
-        out[count] = (struct add_raft_voter_request_listener){
-            wire_str(name), wire_str(arena_strdup(arena, address.host)), address.port};
+        out[count] = (struct admin_listener){name, arena_strdup(arena, address.host), address.port};
     }
     return count;
 }
@@ -48,7 +46,7 @@ static int parse_listeners(const char *list, struct arena *arena,
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct voter_change *change = spec->data;
-    struct add_raft_voter_request_listener listeners[MAX_LISTENERS];
+    struct admin_listener listeners[MAX_LISTENERS];
     if (spec->arg_count > 1 && parse_listeners(spec->args[1], &spec->arena, listeners) == 0) {
         err_set(text,
                 "%.300s: expected the node's controller listeners, such as CONTROLLER://host4:9093",
@@ -62,7 +60,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
     const struct action_row *row = spec->entry->rows;
-    struct add_raft_voter_request_listener listeners[MAX_LISTENERS];
+    struct admin_listener listeners[MAX_LISTENERS];
     if (spec->entry->row_count != 1 ||
         (row->from_text != NULL &&
          (row->detail == NULL || parse_listeners(row->detail, &spec->arena, listeners) == 0))) {
@@ -247,23 +245,14 @@ static void kafka_command(const struct action *a, struct bytes *out)
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct action_row *row = a->plan.rows;
-    const struct uuid *directory_id = row->data;
+    struct admin_voter voter = {a->cluster_id, a->spec.broker, *(const struct uuid *)row->data};
     if (row->to_text == NULL) {
-        struct remove_raft_voter_request body = {wire_str(a->cluster_id), a->spec.broker,
-                                                 *directory_id};
-        admin_request_send(r, cluster_any(), WIRE_REMOVE_RAFT_VOTER, INT16_MAX,
-                           arena_dup(&r->arena, &body, sizeof body));
+        admin_remove_voter(admin_request_admin(r, NULL), voter);
         return;
     }
-    struct add_raft_voter_request body = {.cluster_id = wire_str(a->cluster_id),
-                                          .timeout_ms = ADMIN_TIMEOUT_MS,
-                                          .voter_id = a->spec.broker,
-                                          .voter_directory_id = *directory_id,
-                                          .ack_when_committed = true};
-    ADMIN_ARRAY(r, body.listeners, MAX_LISTENERS);
-    body.listeners.count = parse_listeners(row->detail, &r->arena, body.listeners.items);
-    admin_request_send(r, cluster_any(), WIRE_ADD_RAFT_VOTER, INT16_MAX,
-                       arena_dup(&r->arena, &body, sizeof body));
+    struct admin_listener listeners[MAX_LISTENERS];
+    int count = parse_listeners(row->detail, &r->arena, listeners);
+    admin_add_voter(admin_request_admin(r, NULL), voter, listeners, count);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -8,11 +8,10 @@
  * node may be about to stop, and that command takes it over. */
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/base/clock.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
 #include "console/core/health/voters.h"
-#include "console/core/poller/session.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/provision/cluster_rotation.h"
 #include "console/features/quorum/kinds.h"
@@ -126,15 +125,6 @@ static bool can_remove_voter(struct retirement *r, const struct model *m)
     return r->message[0] == '\0';
 }
 
-/* A cluster that does not answer is asked again before the broker is unregistered. */
-static void on_held_topics(void *ctx, const struct client_result *result)
-{
-    struct retirement *r = ctx;
-    if (result->response != NULL) {
-        (void)held_topics_explain_stranded(result->response, r->node.id, r->message);
-    }
-}
-
 /* A drain moves no replica of a deleted topic, so the broker may keep the only copy of one that can
  * still be undeleted. */
 static bool strands_held_topics(struct retirement *r)
@@ -142,20 +132,13 @@ static bool strands_held_topics(struct retirement *r)
     const struct options *o = r->options;
     struct list_deleted_topics_request body = {.name = WIRE_STR_NULL,
                                                .leaving_broker_id = r->node.id};
-    struct session session;
-    struct err_text text;
     if (!r->node.is_broker || o->target.standard_apis) {
         return false;
     }
-    session_open(&session, NULL, NULL);
-    if (session_connect(&session, &o->target, &text) == ERR_NONE) {
-        session_call(
-            &session, cluster_any(),
-            client_request_of(WIRE_LIST_DELETED_TOPICS, &body, o->timeout_ms, on_held_topics, r));
-    } else {
-        text_add(r->message, "%s", text.text);
-    }
-    session_close(&session);
+    /* A cluster that does not answer is asked again before the broker is unregistered. */
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    (void)held_topics_explain_stranded(admin_list_deleted_topics(admin, body)->response, r->node.id,
+                                       r->message);
     return r->message[0] != '\0';
 }
 

@@ -1,10 +1,10 @@
 #include "console/features/restart/node_watch.h"
 
-#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
+#include "console/client/admin/cluster.h"
+#include "console/client/admin/private_apis.h"
 #include "console/client/admin_client.h"
 #include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
@@ -22,14 +22,13 @@ struct node_watch {
     struct admin_client *client;
     bool is_probing;
     bool has_failed;
-    struct api_versions_request versions;
-    struct describe_statistics_request statistics;
+    struct arena arena; /* Holds the latest probe. */
     struct node_observation seen;
     char node_error[TEXT_MAX];
     char version[MAX_VERSION_BYTES + 1];
 };
 
-static void end_probe(struct node_watch *w, const struct client_result *result)
+static void end_probe(struct node_watch *w, const struct admin_result *result)
 {
     w->is_probing = false;
     w->has_failed = result->error != ERR_NONE;
@@ -37,14 +36,14 @@ static void end_probe(struct node_watch *w, const struct client_result *result)
     w->seen.responds = !w->has_failed;
     w->seen.was_refused |= result->error == ERR_REFUSED;
     w->seen.was_closed |= admin_client_has_lost_connection(w->client);
-    snprintf(w->node_error, sizeof w->node_error, "%s", result->error_message);
+    snprintf(w->node_error, sizeof w->node_error, "%s", result->message);
 }
 
-static void on_statistics(void *ctx, const struct client_result *result)
+static void on_statistics(void *ctx, const struct admin_result *result)
 {
     struct node_watch *w = ctx;
     const struct describe_statistics_response *r = result->response;
-    w->seen.has_incarnation = r != NULL && r->error_code == KAFKA_NONE;
+    w->seen.has_incarnation = !admin_failed(result);
     if (w->seen.has_incarnation) {
         w->seen.incarnation = r->incarnation;
     }
@@ -55,29 +54,26 @@ static void on_statistics(void *ctx, const struct client_result *result)
     end_probe(w, result);
 }
 
-static void send_probe(struct node_watch *w, int16_t api_key, const void *body,
-                       void (*done)(void *ctx, const struct client_result *result))
+static struct admin begin_probe(struct node_watch *w,
+                                void (*done)(void *ctx, const struct admin_result *result))
 {
-    struct client_request request = client_request_of(api_key, body, w->request_ms, done, w);
     w->is_probing = true;
-    admin_client_send(w->client, cluster_any(), &request);
+    return (struct admin){w->client, &w->arena, w->request_ms, .done = done, .ctx = w};
 }
 
-static void on_versions(void *ctx, const struct client_result *result)
+static void on_versions(void *ctx, const struct admin_result *result)
 {
     struct node_watch *w = ctx;
-    const struct api_versions_response *r = result->response;
-    for (int32_t i = 0; r != NULL && !w->target->standard_apis && i < r->api_keys.count; i++) {
-        if (r->api_keys.items[i].api_key == WIRE_DESCRIBE_STATISTICS) {
-            send_probe(w, WIRE_DESCRIBE_STATISTICS, &w->statistics, on_statistics);
-            return;
-        }
+    const struct admin_versions *versions = (const struct admin_versions *)result;
+    if (!w->target->standard_apis && admin_versions_offer(versions, WIRE_DESCRIBE_STATISTICS, 0)) {
+        admin_describe_statistics(begin_probe(w, on_statistics), STATISTICS_BROKER);
+        return;
     }
     /* Kafka's APIs do not name the release. This level is the closest: it rises with each one. */
-    for (int32_t i = 0; r != NULL && i < r->supported_features.count; i++) {
-        if (wire_str_is(r->supported_features.items[i].name, "metadata.version")) {
+    FOR_EACH_ITEM(feature, versions->supported) {
+        if (str_equal(feature->name, "metadata.version")) {
             snprintf(w->version, sizeof w->version, "with metadata.version up to %d",
-                     (int)r->supported_features.items[i].max_version);
+                     (int)feature->level);
         }
     }
     w->seen.has_incarnation = false;
@@ -115,7 +111,8 @@ static void on_timer(uv_timer_t *timer)
         connect_to_node(w);
     }
     if (w->client != NULL) {
-        send_probe(w, WIRE_API_VERSIONS, &w->versions, on_versions);
+        arena_free(&w->arena);
+        admin_describe_versions(begin_probe(w, on_versions));
     }
 }
 
@@ -135,11 +132,6 @@ enum err node_watch_new(const struct target *target, const struct restart_node *
     w->request_ms = MIN(request_ms, POLL_REQUEST_MS);
     w->seen = (struct node_observation){
         .poll_error = w->session.poll_error, .node_error = w->node_error, .version = w->version};
-    wire_defaults(&wire_api_versions_request, &w->versions);
-    w->versions.client_software_name = wire_str("barnabas");
-    w->versions.client_software_version = wire_str(version_release());
-    wire_defaults(&wire_describe_statistics_request, &w->statistics);
-    w->statistics.sections = STATISTICS_BROKER;
     uv_timer_init(&w->session.loop, &w->timer);
     w->timer.data = w;
     if (node != NULL) {
@@ -159,6 +151,7 @@ enum err node_watch_new(const struct target *target, const struct restart_node *
 void node_watch_free(struct node_watch *w)
 {
     admin_client_free(w->client);
+    arena_free(&w->arena);
     session_close(&w->session);
     mem_free(w);
 }

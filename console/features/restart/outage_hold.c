@@ -11,13 +11,13 @@
 
 #include <pwd.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/alter_client_quotas.h"
 #include "common/wire/messages/alter_self_healing.h"
 #include "console/base/clock.h"
-#include "console/client/admin_client.h"
-#include "console/core/poller/session.h"
+#include "console/client/admin/private_apis.h"
+#include "console/client/admin/security.h"
 #include "console/core/prediction/outage_conflicts.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/restart/node_watch.h"
@@ -39,7 +39,7 @@ struct answer {
 struct outage_hold {
     const struct target *target;
     int64_t request_ms;
-    struct session session;
+    struct admin admin;
     struct arena arena;
     struct planned_outage mark; /* quota_name is not NULL while a quota may exist. */
     bool is_in_controller;      /* The controller may have the mark. */
@@ -87,73 +87,35 @@ struct outage_hold *outage_hold_new(const struct target *target, int64_t request
                                       .is_retirement = wish.is_retirement,
                                       .next_nodes =
                                           arena_strdup(&h->arena, text_or(wish.next_nodes, ""))};
-    session_open(&h->session, NULL, NULL);
+    h->admin = admin_open(target, request_ms);
     return h;
 }
 
 void outage_hold_free(struct outage_hold *h)
 {
     if (h != NULL) {
-        session_close(&h->session);
+        admin_close(&h->admin);
         arena_free(&h->arena);
         mem_free(h);
     }
 }
 
-static void set_answer(struct answer *answer, enum kafka_error code, struct wire_str message)
+static struct admin admin_of(const struct outage_hold *h, struct arena *arena, int64_t timeout_ms)
 {
-    answer->code = code;
-    if (message.size > 0) {
-        text_format(answer->text, "%.*s", (int)message.size, message.data);
-    } else {
-        text_format(answer->text, "%s", kafka_error_name(code));
-    }
+    struct admin admin = h->admin;
+    admin.arena = arena;
+    admin.timeout_ms = timeout_ms;
+    return admin;
 }
 
-static void set_failure(struct answer *answer, const struct client_result *result)
+static struct answer read_answer(struct outage_hold *h, const struct admin_result *result)
 {
-    set_answer(answer,
-               result->error == ERR_UNSUPPORTED ? KAFKA_UNSUPPORTED_VERSION
-                                                : KAFKA_REQUEST_TIMED_OUT,
-               wire_str(result->error_message));
-}
-
-static void on_controller_answer(void *ctx, const struct client_result *result)
-{
-    const struct alter_self_healing_response *r = result->response;
-    if (r == NULL) {
-        set_failure(ctx, result);
-    } else {
-        set_answer(ctx, r->error_code, r->error_message);
-    }
-}
-
-static void on_quota_answer(void *ctx, const struct client_result *result)
-{
-    const struct alter_client_quotas_response *r = result->response;
-    if (r == NULL) {
-        set_failure(ctx, result);
-    } else if (r->entries.count != 1) {
-        set_answer(ctx, KAFKA_UNKNOWN_SERVER_ERROR, wire_str("the response has no result"));
-    } else {
-        set_answer(ctx, r->entries.items->error_code, r->entries.items->error_message);
-    }
-}
-
-static struct answer send_request(struct outage_hold *h, int16_t api_key, const void *body,
-                                  int64_t timeout_ms)
-{
-    struct answer answer = {0};
-    struct err_text text;
-    if (h->session.client == NULL && session_connect(&h->session, h->target, &text) != ERR_NONE) {
-        set_answer(&answer, KAFKA_REQUEST_TIMED_OUT, wire_str(text.text));
-        return answer;
-    }
-    session_call(&h->session, cluster_any(),
-                 client_request_of(api_key, body, timeout_ms,
-                                   api_key == WIRE_ALTER_SELF_HEALING ? on_controller_answer
-                                                                      : on_quota_answer,
-                                   &answer));
+    struct admin_entry only = admin_entry_at(result, 0);
+    struct answer answer = {.code = result->error == ERR_NONE          ? only.code
+                                    : result->error == ERR_UNSUPPORTED ? KAFKA_UNSUPPORTED_VERSION
+                                                                       : KAFKA_REQUEST_TIMED_OUT};
+    text_format(answer.text, "%s",
+                only.message[0] != '\0' ? only.message : kafka_error_name(only.code));
     h->renewed_ms = node_watch_now_ms();
     return answer;
 }
@@ -173,20 +135,18 @@ static struct answer ask_controller(struct outage_hold *h, enum healing_operatio
                    .takes_over = h->replaced_run_id != NULL}};
     body.outage.next_node_ids.items =
         planned_outage_split_nodes(&arena, h->mark.next_nodes, &body.outage.next_node_ids.count);
-    return send_request(h, WIRE_ALTER_SELF_HEALING, &body, timeout_ms);
+    return read_answer(h, admin_alter_self_healing(admin_of(h, &arena, timeout_ms), body));
 }
 
 static struct answer alter_quota(struct outage_hold *h, const char *name, bool removes,
                                  int64_t timeout_ms)
 {
     int64_t now_s = MAX(clock_ms() / 1000, 1);
-    struct alter_client_quotas_request_entity entity[] = {
-        {wire_str("user"), wire_str(PLANNED_OUTAGE_USER)}, {wire_str("client-id"), wire_str(name)}};
-    struct alter_client_quotas_request_op op = {wire_str(PLANNED_OUTAGE_QUOTA), (double)now_s,
-                                                removes};
-    struct alter_client_quotas_request_entry entry = {{entity, ARRAY_LENGTH(entity)}, {&op, 1}};
-    struct alter_client_quotas_request body = {.entries = {&entry, 1}};
-    return send_request(h, WIRE_ALTER_CLIENT_QUOTAS, &body, timeout_ms);
+    LOCAL_ARENA(arena);
+    struct admin_entity entity[] = {{"user", PLANNED_OUTAGE_USER}, {"client-id", name}};
+    struct admin_quota quota = {PLANNED_OUTAGE_QUOTA, (double)now_s, removes};
+    return read_answer(h, admin_alter_quotas(admin_of(h, &arena, timeout_ms), entity,
+                                             ARRAY_LENGTH(entity), &quota, 1));
 }
 
 static struct answer remove_own_quota(struct outage_hold *h)

@@ -2,6 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_policies.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/text/security_syntax.h"
@@ -30,16 +31,15 @@ static void describe_violators(struct arena *arena, const char *rule,
     }
 }
 
-static void read_previews(struct action_query *q, const void *response, void *item)
+static void read_previews(struct action_query *q, const struct admin_result *result, void *item)
 {
-    const struct alter_policies_response *r = response;
+    const struct alter_policies_response *r = result->response;
     const struct preview_call *call = item;
     struct policy_preview *out = call->out;
     if (r->error_code != KAFKA_NONE) {
         out->error = r->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED
                          ? "changing policies requires Alter on the cluster"
-                     : r->error_message.size > 0 ? wire_str_dup(&q->arena, r->error_message)
-                                                 : kafka_error_name(r->error_code);
+                         : admin_why(result);
     }
     for (int i = 0; i < MIN(r->previews.count, call->body.rules.count); i++) {
         const struct alter_policies_response_preview *found = &r->previews.items[i];
@@ -80,7 +80,7 @@ void policy_preview_query(struct action_query *q, const struct model *m, struct 
                     wire_str(e.prefix), wire_str(e.quota), wire_str(e.value)};
             }
         }
-        action_query_send(q, cluster_any(), WIRE_ALTER_POLICIES, 0, body, read_previews, call);
+        admin_alter_policies(action_query_admin(q, read_previews, call), *body);
     }
 }
 

@@ -1,13 +1,12 @@
 /* Creates a delegation token. The outcome names only its id; `token export` prints the password. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/create_delegation_token.h"
 #include "console/base/advice.h"
+#include "console/client/admin/security.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/security.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/token_lookup.h"
-#include "console/features/settings/resource_requests.h"
 
 enum { ID_BYTES = 100, NAME_BYTES_MAX = 4096 };
 
@@ -54,8 +53,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
 {
     token_lookup_query(q, spec, m);
-    resource_requests_query_number(q, m, "delegation.token.max.lifetime.ms",
-                                   &((struct token_lookup *)q->data)->limit_ms);
+    token_lookup_query_limit(q, m, "delegation.token.max.lifetime.ms");
 }
 
 static bool plan_creation(struct action_plan *plan, const struct action_spec *spec,
@@ -96,33 +94,21 @@ static void kafka_command(const struct action *a, struct bytes *out)
     }
 }
 
+static void read_token(struct admin_request *r, const struct admin_result *result)
+{
+    struct creation *c = r->data;
+    if (result->code == KAFKA_NONE) {
+        snprintf(c->id, sizeof c->id, "%s", ((const struct admin_token *)result)->id);
+        c->target.id = c->id;
+    }
+    admin_request_set_result(r, result->code, "");
+}
+
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct creation *c = r->data = a->spec.data;
-    ADMIN_BODY(r, create_delegation_token_request, body);
-    if (c->owner != NULL) {
-        body->owner_principal_type = wire_str("User");
-        body->owner_principal_name = wire_str(c->owner);
-    }
-    ADMIN_ARRAY(r, body->renewers, c->renewer_count);
-    for (int i = 0; i < c->renewer_count; i++) {
-        body->renewers.items[i].principal_type = wire_str("User");
-        body->renewers.items[i].principal_name = wire_str(c->renewers[i]);
-    }
-    body->max_lifetime_ms = c->lifetime_ms;
-    admin_request_send(r, cluster_any(), WIRE_CREATE_DELEGATION_TOKEN, INT16_MAX, body);
-}
-
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct create_delegation_token_response *response = body;
-    struct creation *c = r->data;
-    if (response->error_code == KAFKA_NONE) {
-        snprintf(c->id, sizeof c->id, "%.*s", (int)response->token_id.size,
-                 response->token_id.data);
-        c->target.id = c->id;
-    }
-    admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
+    admin_create_token(admin_request_admin(r, read_token), c->owner, c->renewers, c->renewer_count,
+                       c->lifetime_ms);
 }
 
 static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
@@ -147,7 +133,6 @@ const struct action_ops action_token_create = {
     .preview.kafka_command = kafka_command,
     .preview.confirm_hint = "y: create",
     .send = send_request,
-    .read_response = read_response,
     .verify = verify,
     .outcome.state_label = "token",
     .outcome.done = describe_success,

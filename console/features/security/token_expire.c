@@ -1,5 +1,5 @@
 /* Removes a delegation token. */
-#include "common/wire/messages/expire_delegation_token.h"
+#include "console/client/admin/security.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/token_lookup.h"
@@ -19,9 +19,8 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct expire_delegation_token_request body = {token_lookup_hmac(r, a), -1};
-    admin_request_send(r, cluster_any(), WIRE_EXPIRE_DELEGATION_TOKEN, INT16_MAX,
-                       arena_dup(&r->arena, &body, sizeof body));
+    const struct token_lookup *lookup = a->spec.queried;
+    admin_expire_token(admin_request_admin(r, NULL), lookup->hmac);
 }
 
 static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])

@@ -2,34 +2,28 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_delegation_token.h"
 #include "console/base/json_strings.h"
+#include "console/client/admin/security.h"
 #include "console/core/app/options.h"
 #include "console/core/poller/responses/tokens.h"
-#include "console/core/poller/session.h"
 #include "console/features/security/commands.h"
 
 /* The characters of Kafka's token ids, which need no quoting in a JAAS value. */
 #define ID_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 
-struct lookup {
-    const char *id;
-    struct bytes password; /* Empty after a failure. */
-    struct err_text why;
-};
-
-static void on_response(void *ctx, const struct client_result *result)
+/* Leaves `password` empty, and sets `why`, on failure. */
+static void read_password(const struct options *o, const char *id, struct bytes *password,
+                          struct err_text *why)
 {
-    struct lookup *lookup = ctx;
-    const struct describe_delegation_token_response *response = result->response;
-    if (result->error != ERR_NONE) {
-        err_set(&lookup->why, "%s", result->error_message);
-        return;
-    }
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    const struct admin_result *result = admin_describe_tokens(admin, false);
     const struct describe_delegation_token_response_token *token =
-        tokens_find(response, lookup->id);
-    if (token != NULL && token->hmac.size > 0 && token->hmac.size <= SCRAM_SALT_BYTES) {
-        scram_append_base64(&lookup->password, token->hmac.data, (size_t)token->hmac.size);
+        tokens_find(result->response, id);
+    if (result->error != ERR_NONE) {
+        err_set(why, "%s", result->message);
+    } else if (token != NULL && token->hmac.size > 0 && token->hmac.size <= SCRAM_SALT_BYTES) {
+        scram_append_base64(password, token->hmac.data, (size_t)token->hmac.size);
     } else {
-        tokens_describe_absence(response->error_code, lookup->id, &lookup->why);
+        tokens_describe_absence(result->code, id, why);
     }
 }
 
@@ -47,24 +41,19 @@ static void print_login(const struct options *o, const char *id, const char *pas
 
 int token_export_run(const struct options *o)
 {
-    struct session session;
-    struct lookup lookup = {.id = o->words[0]};
-    session_open(&session, NULL, NULL);
-    if (lookup.id[strspn(lookup.id, ID_CHARACTERS)] != '\0') {
-        tokens_describe_absence(KAFKA_NONE, lookup.id, &lookup.why);
-    } else if (session_connect(&session, &o->target, &lookup.why) == ERR_NONE) {
-        struct client_request request =
-            client_request_of(WIRE_DESCRIBE_DELEGATION_TOKEN, &tokens_request_all, o->timeout_ms,
-                              on_response, &lookup);
-        session_call(&session, cluster_any(), request);
+    const char *id = o->words[0];
+    LOCAL_BYTES(password);
+    struct err_text why;
+    if (id[strspn(id, ID_CHARACTERS)] != '\0') {
+        tokens_describe_absence(KAFKA_NONE, id, &why);
+    } else {
+        read_password(o, id, &password, &why);
     }
-    session_close(&session);
-    if (lookup.password.size == 0) {
-        PRINT_ERROR("%s", TEXT_SAFE(lookup.why.text));
+    if (password.size == 0) {
+        PRINT_ERROR("%s", TEXT_SAFE(why.text));
         return 3;
     }
-    print_login(o, lookup.id, (const char *)lookup.password.data);
-    explicit_bzero(lookup.password.data, lookup.password.size);
-    bytes_free(&lookup.password);
+    print_login(o, id, (const char *)password.data);
+    explicit_bzero(password.data, password.size);
     return fflush(stdout) == 0 ? 0 : 1;
 }

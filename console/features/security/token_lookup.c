@@ -2,10 +2,14 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_delegation_token.h"
+#include "console/base/config_value.h"
 #include "console/base/time_format.h"
 #include "console/base/units.h"
+#include "console/client/admin/configs.h"
+#include "console/client/admin/security.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/poller/responses/tokens.h"
+#include "console/core/snapshot/freshness.h"
 
 enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {
@@ -21,9 +25,9 @@ enum err token_lookup_parse_duration(const char *word, int64_t *out_ms, struct e
     return ERR_NONE;
 }
 
-static void read_listing(struct action_query *q, const void *body, void *item)
+static void read_listing(struct action_query *q, const struct admin_result *result, void *item)
 {
-    const struct describe_delegation_token_response *response = body;
+    const struct describe_delegation_token_response *response = result->response;
     struct token_lookup *lookup = item;
     if (response->error_code != KAFKA_NONE) {
         tokens_describe_absence(response->error_code, "", &q->error);
@@ -34,21 +38,36 @@ static void read_listing(struct action_query *q, const void *body, void *item)
     if (found != NULL) {
         lookup->is_found = true;
         lookup->token = tokens_read(&q->arena, found);
-        lookup->hmac = (struct wire_bytes){
-            arena_dup(&q->arena, found->hmac.data, (size_t)found->hmac.size), found->hmac.size};
+        lookup->hmac = found->hmac;
     }
 }
 
 void token_lookup_query(struct action_query *q, const struct action_spec *spec,
                         UNUSED const struct model *m)
 {
-    /* A request for no tokens still shows whether the user may use them. */
-    static const struct describe_delegation_token_request none = {.owners.count = 0};
     const char *id = ((const struct token_target *)spec->data)->id;
     struct token_lookup *lookup = q->data = arena_alloc(&q->arena, sizeof *lookup);
     lookup->id = id != NULL ? arena_strdup(&q->arena, id) : NULL;
-    action_query_send(q, cluster_any(), WIRE_DESCRIBE_DELEGATION_TOKEN, INT16_MAX,
-                      id != NULL ? &tokens_request_all : &none, read_listing, lookup);
+    admin_describe_tokens(action_query_admin(q, read_listing, lookup), id == NULL);
+}
+
+static void read_limit(struct action_query *q, const struct admin_result *result, void *key)
+{
+    const char *value = admin_config_value(((const struct admin_configs *)result)->items, key);
+    if (value != NULL) {
+        ((struct token_lookup *)q->data)->limit_ms = config_value_number(value);
+    }
+}
+
+void token_lookup_query_limit(struct action_query *q, const struct model *m, const char *key)
+{
+    const struct model_broker *b =
+        ARRAY_FIND(item, m->brokers, m->broker_count, model_broker_responds(m, item->id));
+    ((struct token_lookup *)q->data)->limit_ms = MODEL_UNKNOWN;
+    if (b != NULL) {
+        admin_describe_broker(action_query_admin(q, read_limit, arena_strdup(&q->arena, key)),
+                              b->id, (const char *[]){key, NULL});
+    }
 }
 
 const char *token_lookup_advice(enum kafka_error code)
@@ -87,12 +106,6 @@ void token_lookup_add_duration(struct action_plan *plan, const struct action_spe
                     wanted_ms > 0 ? TEXT_AGE(wanted_ms)
                                   : "the cluster's longest, which this user may not read");
     }
-}
-
-struct wire_bytes token_lookup_hmac(struct admin_request *r, const struct action *a)
-{
-    struct wire_bytes hmac = ((const struct token_lookup *)a->spec.queried)->hmac;
-    return (struct wire_bytes){arena_dup(&r->arena, hmac.data, (size_t)hmac.size), hmac.size};
 }
 
 const struct model_token *token_lookup_describe(const struct action *a, char now[TEXT_MAX])

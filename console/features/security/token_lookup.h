@@ -10,7 +10,6 @@ struct action;
 struct action_plan;
 struct action_query;
 struct action_spec;
-struct admin_request;
 
 /* The spec->data of a token action begins with this struct. */
 struct token_target {
@@ -32,6 +31,9 @@ void token_lookup_query(struct action_query *q, const struct action_spec *spec,
                         const struct model *m);
 const char *token_lookup_advice(enum kafka_error code);
 
+/* Follows token_lookup_query(), and reads limit_ms from a broker's setting. It stays MODEL_UNKNOWN
+ * if the user may not read that. */
+void token_lookup_query_limit(struct action_query *q, const struct model *m, const char *key);
 /* Begins a plan with one row that changes the queried token to `to`, which is NULL for a removal.
  * Returns the token, or NULL with an error in `text`. */
 const struct model_token *token_lookup_plan(struct action_plan *plan,
@@ -41,8 +43,6 @@ const struct model_token *token_lookup_plan(struct action_plan *plan,
  * `wanted_ms` is -1. */
 void token_lookup_add_duration(struct action_plan *plan, const struct action_spec *spec,
                                const char *label, int64_t wanted_ms);
-/* Returns a copy of the queried token's HMAC for a request. */
-struct wire_bytes token_lookup_hmac(struct admin_request *r, const struct action *a);
 /* Describes the queried token in `now`. Returns it, or NULL if it does not exist. */
 const struct model_token *token_lookup_describe(const struct action *a, char now[TEXT_MAX]);
 /* Parses a positive duration, or returns ERR_INVALID. */

@@ -1,12 +1,11 @@
 /* Moves the expiry of a delegation token, within the cluster's limits. */
 
-#include "common/wire/messages/renew_delegation_token.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/security.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/poller/responses/tokens.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/token_lookup.h"
-#include "console/features/settings/resource_requests.h"
 
 struct renewal {
     struct token_target target;
@@ -27,8 +26,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
 {
     token_lookup_query(q, spec, m);
-    resource_requests_query_number(q, m, "delegation.token.expiry.time.ms",
-                                   &((struct token_lookup *)q->data)->limit_ms);
+    token_lookup_query_limit(q, m, "delegation.token.expiry.time.ms");
 }
 
 static bool plan_renewal(struct action_plan *plan, const struct action_spec *spec,
@@ -54,19 +52,18 @@ static void kafka_command(const struct action *a, struct bytes *out)
                  ((const struct renewal *)a->spec.data)->period_ms);
 }
 
-static void send_request(struct admin_request *r, const struct action *a)
+static void read_renewal(struct admin_request *r, const struct admin_result *result)
 {
-    struct renewal *renewal = r->data = a->spec.data;
-    struct renew_delegation_token_request body = {token_lookup_hmac(r, a), renewal->period_ms};
-    admin_request_send(r, cluster_any(), WIRE_RENEW_DELEGATION_TOKEN, INT16_MAX,
-                       arena_dup(&r->arena, &body, sizeof body));
+    ((struct renewal *)r->data)->expires_ms =
+        tokens_bounded_time(((const struct admin_token *)result)->expires_ms);
+    admin_request_set_result(r, result->code, "");
 }
 
-static void read_response(struct admin_request *r, const void *body)
+static void send_request(struct admin_request *r, const struct action *a)
 {
-    const struct renew_delegation_token_response *response = body;
-    ((struct renewal *)r->data)->expires_ms = tokens_bounded_time(response->expiry_timestamp_ms);
-    admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
+    const struct token_lookup *lookup = a->spec.queried;
+    const struct renewal *renewal = r->data = a->spec.data;
+    admin_renew_token(admin_request_admin(r, read_renewal), lookup->hmac, renewal->period_ms);
 }
 
 static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
@@ -91,7 +88,6 @@ const struct action_ops action_token_renew = {
     .preview.kafka_command = kafka_command,
     .preview.confirm_hint = "y: renew",
     .send = send_request,
-    .read_response = read_response,
     .verify = verify,
     .outcome.state_label = "token",
     .outcome.done = describe_success,

@@ -1,7 +1,7 @@
 /* `user block` and `user unblock`. They end when every node has applied the change. */
 
-#include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/list_blocked_principals.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
@@ -18,17 +18,10 @@ static enum err parse(struct action_spec *spec, UNUSED struct err_text *text)
     return ERR_NONE;
 }
 
-static void read_blocks(struct action_query *q, const void *response, UNUSED void *item)
+static void query(struct action_query *q, UNUSED const struct action_spec *spec,
+                  UNUSED const struct model *m)
 {
-    q->data =
-        restore_api_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
-}
-
-static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
-{
-    static const struct list_blocked_principals_request all = {0};
-    (void)spec, (void)m;
-    action_query_send(q, cluster_any(), WIRE_LIST_BLOCKED_PRINCIPALS, 0, &all, read_blocks, NULL);
+    admin_list_blocked_users(action_query_admin(q, action_query_store, &q->data));
 }
 
 static const char *block_state_of(const struct action_spec *spec)
@@ -89,10 +82,8 @@ static bool plan_block(struct action_plan *plan, const struct action_spec *spec,
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct block_principal_request body = {wire_str(a->plan.rows->topic),
-                                           a->spec.ops == &action_user_unblock, r->validate_only};
-    admin_request_send(r, cluster_any(), WIRE_BLOCK_PRINCIPAL, 0,
-                       arena_dup(&r->arena, &body, sizeof body));
+    admin_block_user(admin_request_admin(r, NULL), a->plan.rows->topic,
+                     a->spec.ops == &action_user_unblock);
 }
 
 static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])

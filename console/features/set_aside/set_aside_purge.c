@@ -6,6 +6,7 @@
  * stops if a broker refuses an item, stops answering, or makes no progress. */
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/purge_set_aside.h"
+#include "console/client/admin/call.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/undo.h"
@@ -141,31 +142,30 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
     text_add(out, "%s", TEXT_SAFE(row->from_text));
 }
 
+static void read_purge(struct admin_request *r, const struct admin_result *result)
+{
+    const struct purge_set_aside_response *response = result->response;
+    for (int i = r->batch.from; i < r->batch.to; i++) {
+        bool is_accepted = i - r->batch.from < response->accepted_count;
+        admin_request_add_row_result(r, i, is_accepted ? KAFKA_NONE : result->code,
+                                     result->message);
+    }
+    if (result->code == KAFKA_NONE) {
+        r->result.failed = NULL; /* The rows are accepted, but not done yet. */
+    }
+}
+
 static void send_purge(struct admin_request *r, UNUSED const struct action *a)
 {
     const struct purged_item *first = r->plan->rows[r->batch.from].data;
-    ADMIN_BODY(r, purge_set_aside_request, body);
-    body->only_reclaimable = r->plan->confirm_name[0] == '\0';
-    ADMIN_ARRAY(r, body->items, r->batch.to - r->batch.from);
-    for (int i = 0; i < body->items.count; i++) {
-        const struct purged_item *item = r->plan->rows[r->batch.from + i].data;
-        ASSERT(item->broker == first->broker);
-        body->items.items[i] = item->named;
-    }
-    admin_request_send(r, cluster_broker(first->broker), WIRE_PURGE_SET_ASIDE, 0, body);
-}
-
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct purge_set_aside_response *response = body;
+    struct purge_set_aside_request body = {.only_reclaimable = r->plan->confirm_name[0] == '\0'};
     for (int i = r->batch.from; i < r->batch.to; i++) {
-        bool is_accepted = i - r->batch.from < response->accepted_count;
-        admin_request_add_row_result(r, i, is_accepted ? KAFKA_NONE : response->error_code,
-                                     response->error_message);
+        const struct purged_item *item = r->plan->rows[i].data;
+        ASSERT(item->broker == first->broker);
+        *PUSH_ITEM(&r->arena, body.items) = item->named;
     }
-    if (response->error_code == KAFKA_NONE) {
-        r->result.failed = NULL; /* The rows are accepted, but not done yet. */
-    }
+    ADMIN_CALL(admin_request_admin(r, read_purge), purge_set_aside, &body,
+               .node = cluster_broker(first->broker));
 }
 
 static bool is_erased(const struct model *m, const struct purged_item *purged)
@@ -220,7 +220,6 @@ const struct action_ops action_set_aside_purge = {
     .plan = plan_purge,
     .preview.row = format_row,
     .send = send_purge,
-    .read_response = read_response,
     .advance = await_erasure,
     .verify = verify,
     .outcome.state_label = "items",

@@ -6,9 +6,9 @@
  * value is only in the row's data, so that it reaches neither the screen nor the change journal. */
 #include "console/features/settings/alter_configs.h"
 
-#include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/mirror.h"
 #include "console/base/config_value.h"
+#include "console/client/admin/configs.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/early_response.h"
@@ -21,7 +21,6 @@
 #include "console/features/settings/confirmed_time.h"
 #include "console/features/settings/dead_letter_setting.h"
 #include "console/features/settings/kinds.h"
-#include "console/features/settings/resource_requests.h"
 
 #define HIDDEN         "(hidden)"
 #define MIN_ISR        "min.insync.replicas"
@@ -656,6 +655,19 @@ void alter_configs_kafka_command(const struct action *a, struct bytes *out)
     }
 }
 
+/* The changes of one resource succeed or fail together. */
+static void read_resources(struct admin_request *r, const struct admin_result *result)
+{
+    FOR_EACH_ITEM(entry, result->entries) {
+        for (int k = 0; k < r->plan->row_count; k++) {
+            const struct action_row *row = &r->plan->rows[k];
+            if (row->skip_reason == NULL && str_equal(entry->name, name_of(row))) {
+                admin_request_add_row_result(r, k, entry->code, entry->message);
+            }
+        }
+    }
+}
+
 void alter_configs_send(struct admin_request *r, const struct action *a)
 {
     struct resource_change *resources =
@@ -667,32 +679,8 @@ void alter_configs_send(struct admin_request *r, const struct action *a)
             resources[count++] = (struct resource_change){rows.name, .configs = rows.changes};
         }
     }
-    r->data = arena_dup(&r->arena, &count, sizeof count);
-    /* A broker's configs and log levels must be sent to that broker. */
-    resource_requests_alter_configs(
-        r, a->spec.broker != MODEL_NO_BROKER ? cluster_broker(a->spec.broker) : cluster_any(),
-        resource_of(&a->spec), resources, count);
-}
-
-/* The changes of one resource succeed or fail together. */
-void alter_configs_read_response(struct admin_request *r, const void *body)
-{
-    const struct incremental_alter_configs_response *response = body;
-    int32_t requested = *(const int32_t *)r->data;
-    if (requested == 1 && response->responses.count == 1) {
-        admin_request_set_result(r, response->responses.items->error_code,
-                                 response->responses.items->error_message);
-    }
-    for (int32_t i = 0; requested > 1 && i < MIN(response->responses.count, requested); i++) {
-        const struct incremental_alter_configs_response_response *result =
-            &response->responses.items[i];
-        for (int k = 0; k < r->plan->row_count; k++) {
-            const struct action_row *row = &r->plan->rows[k];
-            if (row->skip_reason == NULL && wire_str_is(result->resource_name, name_of(row))) {
-                admin_request_add_row_result(r, k, result->error_code, result->error_message);
-            }
-        }
-    }
+    admin_alter_configs(admin_request_admin(r, count > 1 ? read_resources : NULL),
+                        resource_of(&a->spec), resources, count);
 }
 
 const struct action_ops action_alter_configs = {

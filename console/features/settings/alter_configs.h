@@ -28,14 +28,12 @@ bool alter_configs_plan(struct action_plan *plan, const struct action_spec *spec
 void alter_configs_format_row(const struct action_row *r, char out[TEXT_MAX]);
 void alter_configs_kafka_command(const struct action *a, struct bytes *out);
 void alter_configs_send(struct admin_request *r, const struct action *a);
-void alter_configs_read_response(struct admin_request *r, const void *body);
 bool alter_configs_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 
 #define ALTER_CONFIGS_OPS                                                                          \
     .reads.is_fresh = alter_configs_is_fresh, .preview.row = alter_configs_format_row,             \
     .preview.kafka_command = alter_configs_kafka_command, .send = alter_configs_send,              \
-    .read_response = alter_configs_read_response, .can_validate = true,                            \
-    .verify = alter_configs_verify, .outcome.state_label = "settings",                             \
+    .can_validate = true, .verify = alter_configs_verify, .outcome.state_label = "settings",       \
     .outcome.failed = "Config change failed", .outcome.api = "IncrementalAlterConfigs",            \
     .replay.lasting_effect = "the effects of the settings while they applied",                     \
     .replay.checks_topic_ids = true

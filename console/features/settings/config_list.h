@@ -2,20 +2,11 @@
 #pragma once
 
 #include "console/base/text_format.h"
+#include "console/client/admin/configs.h"
 
 struct action_plan;
 struct model;
 struct poll_scope;
-
-struct config_change {
-    const char *key;
-    const char *value; /* NULL removes the override. */
-};
-
-struct config_list {
-    struct config_change *items;
-    int count;
-};
 
 /* Parses KEY=VALUE arguments, and also KEY if `may_delete` is set, into `arena`. Converts a
  * duration or size with a unit to a plain number. Returns ERR_INVALID and sets `text` if an

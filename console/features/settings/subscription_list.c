@@ -1,75 +1,50 @@
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_configs.h"
-#include "common/wire/messages/list_config_resources.h"
 #include "console/base/config_value.h"
 #include "console/base/json_strings.h"
+#include "console/client/admin/configs.h"
 #include "console/core/app/output/list_options.h"
-#include "console/core/poller/session.h"
 #include "console/core/views/view.h"
 #include "console/features/settings/commands.h"
 
 enum { REFUSED = 1, USAGE = 2, UNREACHABLE = 3 };
 
-struct listing {
-    struct arena arena;
-    struct describe_configs_request describe; /* It names the listed subscriptions. */
-    json_t *subscriptions;
-    int status;
-    struct err_text error;
-};
-
-static void fail(struct listing *l, int status, const char *cause)
+/* Returns the exit status, after printing the error if there is one. */
+static int check_result(const struct admin_result *result)
 {
-    l->status = status;
-    err_set(&l->error, "cannot list the subscriptions: %s", cause);
+    enum kafka_error code =
+        result->entries.count > 0 ? admin_first_failure(result).code : result->code;
+    if (result->error == ERR_NONE && code == KAFKA_NONE) {
+        return 0;
+    }
+    PRINT_ERROR("cannot list the subscriptions: %s",
+                result->error != ERR_NONE ? TEXT_SAFE(result->message) : kafka_error_name(code));
+    return result->error != ERR_NONE ? UNREACHABLE : REFUSED;
 }
 
-static void on_configs(void *ctx, const struct client_result *result)
+/* Returns the exit status. */
+static int read_subscriptions(struct admin admin, json_t *subscriptions)
 {
-    struct listing *l = ctx;
-    const struct describe_configs_response *response = result->response;
-    if (response == NULL) {
-        fail(l, UNREACHABLE, result->error_message);
-        return;
+    const struct admin_result *listing = admin_list_subscriptions(admin);
+    const char **names = NULL;
+    int count = 0;
+    FOR_EACH_ITEM(entry, listing->entries) {
+        *ARENA_PUSH(admin.arena, names, count) = entry->name;
     }
-    FOR_EACH_ITEM(from, response->results) {
+    if (admin_failed(listing) || count == 0) {
+        return check_result(listing);
+    }
+    auto described = admin_describe_configs(admin, CONFIG_RESOURCE_SUBSCRIPTION, names, count,
+                                            (struct admin_config_query){});
+    FOR_EACH_ITEM(from, *described) {
         json_t *settings = json_object();
         FOR_EACH_ITEM(config, from->configs) {
-            json_object_set_new(settings, wire_str_dup(&l->arena, config->name),
-                                json_text_encode(wire_str_dup(&l->arena, config->value)));
+            json_object_set_new(settings, config->name, json_text_encode(config->value));
         }
         json_array_append_new(
-            l->subscriptions,
-            json_pack("{so so}", "name",
-                      json_text_encode(wire_str_dup(&l->arena, from->resource_name)), "settings",
-                      settings));
-        if (from->error_code != KAFKA_NONE) {
-            fail(l, REFUSED, kafka_error_name(from->error_code));
-        }
+            subscriptions,
+            json_pack("{so so}", "name", json_text_encode(from->name), "settings", settings));
     }
-}
-
-static void on_names(void *ctx, const struct client_result *result)
-{
-    struct listing *l = ctx;
-    const struct list_config_resources_response *response = result->response;
-    if (response == NULL) {
-        fail(l, UNREACHABLE, result->error_message);
-    } else if (response->error_code != KAFKA_NONE) {
-        fail(l, REFUSED, kafka_error_name(response->error_code));
-    }
-    if (response == NULL || l->status != 0 || response->config_resources.count <= 0) {
-        return;
-    }
-    struct describe_configs_request *body = &l->describe;
-    body->resources.count = response->config_resources.count;
-    ITEMS_RESERVE(&l->arena, body->resources, body->resources.count);
-    for (int32_t i = 0; i < body->resources.count; i++) {
-        body->resources.items[i] = (struct describe_configs_request_resource){
-            CONFIG_RESOURCE_SUBSCRIPTION,
-            wire_str(wire_str_dup(&l->arena, response->config_resources.items[i].resource_name)),
-            .configuration_keys.count = -1};
-    }
+    return check_result(&described->result);
 }
 
 static const char *setting_of(const struct row *row, const char *key)
@@ -107,31 +82,17 @@ static int print_rows(const struct options *o, const json_t *subscriptions)
 
 int subscription_list_run(const struct options *o)
 {
-    struct listing l = {.subscriptions = json_array(), .status = USAGE};
-    struct session session;
-    session_open(&session, NULL, NULL);
-    if (session_connect(&session, &o->target, &l.error) == ERR_NONE) {
-        struct list_config_resources_request body = {0};
-        struct client_request request =
-            client_request_of(WIRE_LIST_CONFIG_RESOURCES, &body, o->timeout_ms, on_names, &l);
-        request.max_version = 0; /* This version lists only subscriptions. */
-        l.status = 0;
-        session_call(&session, cluster_any(), request);
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    if (admin.invalid_address != NULL) {
+        PRINT_ERROR("%s", TEXT_SAFE(admin.invalid_address));
+        return USAGE;
     }
-    if (l.describe.resources.count > 0) {
-        session_call(
-            &session, cluster_any(),
-            client_request_of(WIRE_DESCRIBE_CONFIGS, &l.describe, o->timeout_ms, on_configs, &l));
+    json_auto_t *subscriptions = json_array();
+    int status = read_subscriptions(admin, subscriptions);
+    if (status == 0 && o->format == FORMAT_JSON && !list_options_are_given(o)) {
+        json_text_print(subscriptions, stdout);
+    } else if (status == 0) {
+        status = print_rows(o, subscriptions);
     }
-    session_close(&session);
-    if (l.status != 0) {
-        PRINT_ERROR("%s", TEXT_SAFE(l.error.text));
-    } else if (o->format == FORMAT_JSON && !list_options_are_given(o)) {
-        json_text_print(l.subscriptions, stdout);
-    } else {
-        l.status = print_rows(o, l.subscriptions);
-    }
-    json_decref(l.subscriptions);
-    arena_free(&l.arena);
-    return fflush(stdout) == 0 ? l.status : REFUSED;
+    return fflush(stdout) == 0 ? status : REFUSED;
 }

@@ -2,14 +2,12 @@
  * nodes support a level, and refuses a downgrade that would lose metadata. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/update_features.h"
+#include "console/client/admin/cluster.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/undo.h"
 #include "console/features/settings/kinds.h"
-
-enum { UPGRADE = 1, SAFE_DOWNGRADE = 2 }; /* FeatureUpdate.UpgradeType */
 
 struct requested_level {
     const char *name;
@@ -171,33 +169,14 @@ static void kafka_command(const struct action *a, struct bytes *out)
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct feature_update *u = a->spec.data;
-    struct update_features_request *body = arena_alloc(&r->arena, sizeof *body);
-    struct update_features_request_feature_update *to =
-        ADMIN_ARRAY(r, body->feature_updates, a->plan.change_count);
+    struct admin_features features = {0};
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (row->skip_reason == NULL) {
-            *to++ = (struct update_features_request_feature_update){
-                .feature = wire_str(row->topic),
-                .max_version_level = (int16_t)level_of(row->to_text),
-                .upgrade_type = u->upgrades ? UPGRADE : SAFE_DOWNGRADE};
+            *PUSH_ITEM(&r->arena, features) =
+                (struct admin_feature){row->topic, (int16_t)level_of(row->to_text)};
         }
     }
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
-    body->validate_only = r->validate_only;
-    admin_request_send(r, cluster_any(), WIRE_UPDATE_FEATURES, INT16_MAX, body);
-}
-
-/* From version 2, all updates succeed or fail together, and the response lists none of them. */
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct update_features_response *response = body;
-    if (response->error_code != KAFKA_NONE || response->results.count <= 0) {
-        admin_request_set_result(r, response->error_code, response->error_message);
-        return;
-    }
-    FOR_EACH_ITEM(result, response->results) {
-        admin_request_add_result(r, result->feature, -1, result->error_code, result->error_message);
-    }
+    admin_update_features(admin_request_admin(r, admin_request_read_rows), features, u->upgrades);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -221,7 +200,6 @@ const struct action_ops action_update_features = {
     .preview.row = format_row,
     .preview.kafka_command = kafka_command,
     .send = send_request,
-    .read_response = read_response,
     .can_validate = true,
     .verify = verify,
     .outcome.state_label = "levels",

@@ -5,14 +5,14 @@
 #include "console/features/topics/bulk_delete.h"
 
 #include "common/base/crc32c.h"
-#include "common/wire/messages/delete_groups.h"
-#include "common/wire/messages/delete_topics.h"
+#include "console/client/admin/groups.h"
+#include "console/client/admin/private_apis.h"
+#include "console/client/admin/topics.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/shared_topics.h"
 #include "console/core/snapshot/topic_usage.h"
-#include "console/features/settings/resource_requests.h"
 #include "console/features/topics/kinds.h"
 
 typedef const struct list_deleted_topics_response *hold_report;
@@ -101,12 +101,6 @@ static bool topics_are_fresh(const struct action_spec *spec, const struct model 
     return groups_are_fresh(spec, m, since_ms, why);
 }
 
-static void read_hold(struct action_query *q, const void *response, void *report)
-{
-    *(hold_report *)report =
-        restore_api_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
-}
-
 /* The controller decides the hold time of each topic separately. */
 void bulk_delete_query_holds(struct action_query *q, const struct action_spec *spec,
                              UNUSED const struct model *m)
@@ -115,12 +109,10 @@ void bulk_delete_query_holds(struct action_query *q, const struct action_spec *s
     q->data = reports;
     q->is_optional = true; /* The preview then promises nothing. */
     for (int i = 0; i < spec->mark_count; i++) {
-        struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
-        body->name = wire_str(arena_strdup(&q->arena, spec->marks[i].topic));
-        body->includes_backups = true;
-        body->leaving_broker_id = MODEL_NO_BROKER;
-        action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_hold,
-                          &reports[i]);
+        struct list_deleted_topics_request body = {wire_str(spec->marks[i].topic),
+                                                   .includes_backups = true,
+                                                   .leaving_broker_id = MODEL_NO_BROKER};
+        admin_list_deleted_topics(action_query_admin(q, action_query_store, &reports[i]), body);
     }
 }
 
@@ -214,23 +206,14 @@ static bool plan_topics(struct action_plan *plan, const struct action_spec *spec
 
 static void send_topics(struct admin_request *r, const struct action *a)
 {
-    struct resource_change *topics =
-        arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *topics);
+    const char **names = NULL;
     int count = 0;
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (row->skip_reason == NULL) {
-            topics[count++].name = row->topic;
+            *ARENA_PUSH(&r->arena, names, count) = row->topic;
         }
     }
-    resource_requests_delete_topics(r, topics, count);
-}
-
-static void read_topics(struct admin_request *r, const void *body)
-{
-    const struct delete_topics_response *response = body;
-    FOR_EACH_ITEM(t, response->responses) {
-        admin_request_add_result(r, t->name, -1, t->error_code, t->error_message);
-    }
+    admin_delete_topics(admin_request_admin(r, admin_request_read_rows), names, count);
 }
 
 static bool verify_topics(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -311,20 +294,8 @@ static void send_groups(struct admin_request *r, const struct action *a)
 {
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (row->skip_reason == NULL) {
-            ADMIN_BODY(r, delete_groups_request, body);
-            *ADMIN_ARRAY(r, body->groups_names, 1) = wire_str(row->topic);
-            admin_request_send(r, cluster_coordinator(row->topic), WIRE_DELETE_GROUPS, INT16_MAX,
-                               body);
+            admin_delete_group(admin_request_admin(r, admin_request_read_rows), row->topic);
         }
-    }
-}
-
-static void read_groups(struct admin_request *r, const void *body)
-{
-    const struct delete_groups_response *response = body;
-    FOR_EACH_ITEM(g, response->results) {
-        admin_request_add_result(r, g->group_id, -1, action_map_coordinator_error(g->error_code),
-                                 g->error_message);
     }
 }
 
@@ -347,7 +318,6 @@ const struct action_ops bulk_delete_topics = {
     .reads.is_fresh = topics_are_fresh,
     .plan = plan_topics,
     .send = send_topics,
-    .read_response = read_topics,
     .advance = check_final_uploads,
     .verify = verify_topics,
     .outcome.state_label = "topics",
@@ -362,7 +332,6 @@ const struct action_ops bulk_delete_groups = {
     .reads.is_fresh = groups_are_fresh,
     .plan = plan_groups,
     .send = send_groups,
-    .read_response = read_groups,
     .verify = verify_groups,
     .outcome.state_label = "groups",
     .outcome.api = "DeleteGroups",

@@ -3,14 +3,10 @@
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/base/time_format.h"
-#include "console/client/admin_client.h"
+#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 
 enum { STRANDED_NAMES_BYTES = 120 };
-
-static void read_listing(struct action_query *q, const void *response, UNUSED void *item)
-{
-    q->data = restore_api_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
-}
 
 void held_topics_query(struct action_query *q, const struct action_spec *spec,
                        UNUSED const struct model *m)
@@ -22,10 +18,9 @@ void held_topics_query(struct action_query *q, const struct action_spec *spec,
                                                    str_equal(spec->ops->name, "topic-purge"),
                                                .leaving_broker_id = spec->broker};
     if (body.includes_purges) {
-        body.finished_purge_of = wire_str(arena_strdup(&q->arena, spec->topic));
+        body.finished_purge_of = wire_str(spec->topic);
     }
-    action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0,
-                      arena_dup(&q->arena, &body, sizeof body), read_listing, NULL);
+    admin_list_deleted_topics(action_query_admin(q, action_query_store, &q->data), body);
 }
 
 bool held_topics_explain_stranded(const struct list_deleted_topics_response *held, int32_t broker,
@@ -86,18 +81,22 @@ void held_topics_format_row(const struct action_row *row, char out[TEXT_MAX])
 }
 
 /* Sends the rows one at a time, because a response does not name its topic. */
-void held_topics_send_next(struct admin_request *r, const void *previous)
+static void send_next(struct admin_request *r, const struct admin_result *previous)
 {
-    const struct alter_deleted_topic_response *response = previous;
     struct alter_deleted_topic_request *body = r->data;
-    if (response != NULL) {
-        admin_request_add_row_result(r, r->result_count, response->error_code,
-                                     response->error_message);
+    if (previous != NULL) {
+        admin_request_add_row_result(r, r->result_count, previous->code, previous->message);
     }
     if (r->result_count < r->plan->row_count) {
         body->topic_id = r->plan->rows[r->result_count].topic_id;
-        struct client_request request = admin_request_prepare(r, WIRE_ALTER_DELETED_TOPIC, body);
-        request.min_version = 1; /* A broker that has only version 0 ignores the options. */
-        admin_client_send(r->client, cluster_any(), &request);
+        /* A broker that has only version 0 ignores the options. */
+        ADMIN_CALL(admin_request_admin(r, send_next), alter_deleted_topic, body, .min_version = 1);
     }
+}
+
+void held_topics_send(struct admin_request *r, struct alter_deleted_topic_request request)
+{
+    request.validate_only = r->validate_only;
+    r->data = arena_dup(&r->arena, &request, sizeof request);
+    send_next(r, NULL);
 }

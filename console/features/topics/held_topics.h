@@ -1,6 +1,7 @@
 /* What the actions on deleted topics share with those that remove a broker. */
 #pragma once
 
+#include "common/wire/messages/alter_deleted_topic.h"
 #include "console/core/engine/action_ops.h"
 
 struct list_deleted_topics_response;
@@ -20,6 +21,5 @@ bool held_topics_explain_stranded(const struct list_deleted_topics_response *hel
 /* Appends the text of a topic's row, and returns `out`. */
 char *held_topics_describe(const struct list_deleted_topics_response_topic *t, char out[TEXT_MAX]);
 void held_topics_format_row(const struct action_row *row, char out[TEXT_MAX]);
-/* A read_response operation that sends the AlterDeletedTopic request in r->data for the next row.
- * `previous` is NULL for the first one. */
-void held_topics_send_next(struct admin_request *r, const void *previous);
+/* Sends `request` for the topic of each row in turn. */
+void held_topics_send(struct admin_request *r, struct alter_deleted_topic_request request);

@@ -5,6 +5,8 @@
  * Failure modes: any error fails the query, because the unread stray may be the best one. */
 #include "console/features/topics/stray_survey.h"
 
+#include "console/client/admin/call.h"
+
 #include <fnmatch.h>
 
 static enum stray_role role_of(const char *name)
@@ -156,12 +158,11 @@ static bool inspect_next(struct action_query *q, struct stray_broker *broker)
     for (; broker->position < s->copies.count; broker->position++) {
         struct surveyed_replica *copy = &s->copies.items[broker->position];
         if (copy->is_due && copy->broker == broker->id) {
-            struct inspect_stray_request *body = arena_dup(&q->arena, &s->request, sizeof *body);
-            body->topic_id = copy->is.topic_id;
-            body->partition = copy->is.partition;
+            s->request.topic_id = copy->is.topic_id;
+            s->request.partition = copy->is.partition;
             copy->is_due = false;
-            action_query_send(q, cluster_broker(broker->id), WIRE_INSPECT_STRAY, 0, body,
-                              read_inspection, broker);
+            ADMIN_CALL(action_query_admin(q, read_inspection, broker), inspect_stray, &s->request,
+                       .node = cluster_broker(broker->id));
             return true;
         }
     }
@@ -181,13 +182,12 @@ static void inspect_due_copies(struct action_query *q)
     }
 }
 
-static void read_inspection(struct action_query *q, const void *response, void *item)
+static void read_inspection(struct action_query *q, const struct admin_result *result, void *item)
 {
     struct stray_survey *s = q->data;
     struct stray_broker *broker = item;
-    const struct inspect_stray_response *log =
-        restore_api_copy_response(WIRE_INSPECT_STRAY, response, &q->arena, &q->error);
-    if (log == NULL) {
+    const struct inspect_stray_response *log = result->response;
+    if (!admin_check(result, &q->error)) {
         err_wrap(&q->error, "broker %d", (int)broker->id);
         return;
     }
@@ -207,12 +207,11 @@ static void read_inspection(struct action_query *q, const void *response, void *
     }
 }
 
-static void read_listing(struct action_query *q, const void *response, void *item)
+static void read_listing(struct action_query *q, const struct admin_result *result, void *item)
 {
     struct stray_survey *s = q->data;
     struct stray_broker *broker = item;
-    broker->listing =
-        restore_api_copy_response(WIRE_LIST_ADOPTABLE, response, &q->arena, &q->error);
+    action_query_store(q, result, &broker->listing);
     if (broker->listing == NULL || !broker->listing->is_measured || --s->busy_brokers > 0) {
         return;
     }
@@ -234,15 +233,16 @@ void stray_survey_query(struct action_query *q, UNUSED const struct action_spec 
                         const struct model *m)
 {
     struct stray_survey *s = q->data = arena_alloc(&q->arena, sizeof *s);
-    struct list_adoptable_request *body = arena_alloc(&q->arena, sizeof *body);
+    struct list_adoptable_request body = {};
     /* The metadata alone shows whether an adoption has worked. */
     ITEMS_NEW(&q->arena, s->brokers, q->action->sent_count == 0 ? m->broker_count : 0);
     for (int i = 0; i < s->brokers.count; i++) {
         s->brokers.items[i].id = m->brokers[i].id;
         if (m->brokers[i].alive) {
             s->busy_brokers++;
-            action_query_send(q, cluster_broker(m->brokers[i].id), WIRE_LIST_ADOPTABLE, 0, body,
-                              read_listing, &s->brokers.items[i]);
+            ADMIN_CALL(action_query_admin(q, read_listing, &s->brokers.items[i]), list_adoptable,
+                       &body, .node = cluster_broker(m->brokers[i].id),
+                       .remedy = "Apache Kafka cannot adopt topics; upgrade that broker");
         }
     }
 }

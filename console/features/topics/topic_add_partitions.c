@@ -1,8 +1,9 @@
 /* Adds partitions to a topic (KIP-195). The spec's data is the new partition count. */
+#include "console/client/admin/configs.h"
+#include "console/client/admin/topics.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/features/settings/resource_requests.h"
 #include "console/features/topics/kinds.h"
 
 static enum err set_total(struct action_spec *spec, const char *word, struct err_text *text)
@@ -69,7 +70,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 static void send_request(struct admin_request *r, const struct action *a)
 {
     struct resource_change topic = {a->spec.topic, .partitions = *(const int32_t *)a->spec.data};
-    resource_requests_add_partitions(r, &topic, 1);
+    admin_add_partitions(admin_request_admin(r, NULL), &topic, 1);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -9,6 +9,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/adopt_topic.h"
+#include "console/client/admin/call.h"
 #include "console/core/engine/action_ops.h"
 #include "console/features/topics/kinds.h"
 #include "console/features/topics/stray_survey.h"
@@ -317,22 +318,21 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
     text_add(out, "%s", TEXT_SAFE(row->to_text));
 }
 
-static void send_next(struct admin_request *r, const void *previous)
+static void send_next(struct admin_request *r, const struct admin_result *previous)
 {
-    const struct adopt_topic_response *response = previous;
     const struct action_plan *plan = r->plan;
-    for (int sent = r->result_count; response != NULL && r->result_count < plan->row_count;) {
+    for (int sent = r->result_count; previous != NULL && r->result_count < plan->row_count;) {
         int row = r->result_count;
-        if (row > sent && plan->rows[row].data != NULL && response->error_code == KAFKA_NONE) {
+        if (row > sent && plan->rows[row].data != NULL && previous->code == KAFKA_NONE) {
             break;
         }
-        admin_request_add_row_result(r, row, response->error_code, response->error_message);
+        admin_request_add_row_result(r, row, previous->code, previous->message);
     }
     if (r->result_count < plan->row_count) {
-        struct adopt_topic_request *body =
-            arena_dup(&r->arena, plan->rows[r->result_count].data, sizeof *body);
-        body->validate_only = r->validate_only;
-        admin_request_send(r, cluster_any(), WIRE_ADOPT_TOPIC, 0, body);
+        struct adopt_topic_request body =
+            *(const struct adopt_topic_request *)plan->rows[r->result_count].data;
+        body.validate_only = r->validate_only;
+        ADMIN_CALL(admin_request_admin(r, send_next), adopt_topic, &body);
     }
 }
 
@@ -374,7 +374,6 @@ const struct action_ops action_topic_adopt = {
     .preview.row = format_row,
     .preview.confirm_hint = "y: adopt",
     .send = send_first,
-    .read_response = send_next,
     .can_validate = true,
     .verify = verify,
     .outcome.state_label = "topics",

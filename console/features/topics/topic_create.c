@@ -1,10 +1,12 @@
 /* Creates a topic. */
 
+#include "console/client/admin/configs.h"
+#include "console/client/admin/topics.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/early_response.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/state_topics.h"
-#include "console/features/settings/resource_requests.h"
+#include "console/features/settings/config_list.h"
 #include "console/features/topics/kinds.h"
 
 static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,
@@ -39,17 +41,20 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     config_list_poll_scope(&((const struct resource_change *)spec->data)->configs, scope);
 }
 
+/* The controller validates the creation, and reports the counts that the topic would get. A
+ * broker's num.partitions would not do, because a dedicated controller has a value of its own. */
 static void query_defaults(struct action_query *q, const struct action_spec *spec,
                            UNUSED const struct model *m)
 {
     struct resource_change topic = *(const struct resource_change *)spec->data;
     topic.name = spec->topic;
-    q->data = arena_alloc(&q->arena, sizeof topic);
+    struct admin admin = action_query_admin(q, NULL, NULL);
+    admin.validate_only = true;
     q->is_optional = true; /* The creation itself reports what is wrong. */
-    resource_requests_query_counts(q, &topic, q->data);
+    q->data = admin_create_topics(admin, &topic, 1);
 }
 
-/* Adds a count that was given, or else the controller's default, and returns it or -1. */
+/* Adds a count that was given, or else the controller's default, and returns it or 0. */
 static int32_t add_count(struct action_plan *plan, const char *label, const char *unit,
                          int32_t given, int32_t fallback)
 {
@@ -77,7 +82,8 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     action_resource_begin(plan, 1);
     text_add(plan->title, "Create topic %s", TEXT_SAFE(spec->topic));
     plan->created = arena_strdup(&plan->arena, spec->topic);
-    const struct resource_change *defaults = spec->queried != NULL ? spec->queried : t;
+    static const struct admin_creation unknown;
+    const struct admin_creation *defaults = spec->queried != NULL ? spec->queried : &unknown;
     int32_t partitions = add_count(plan, "partitions", "", t->partitions, defaults->partitions);
     int32_t replicas =
         add_count(plan, "replicas", " per partition", t->replicas, defaults->replicas);
@@ -131,7 +137,7 @@ static void send_request(struct admin_request *r, const struct action *a)
 {
     struct resource_change topic = *(const struct resource_change *)a->spec.data;
     topic.name = a->spec.topic;
-    resource_requests_create_topics(r, &topic, 1);
+    admin_create_topics(admin_request_admin(r, NULL), &topic, 1);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

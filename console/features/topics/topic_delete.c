@@ -1,11 +1,12 @@
 /* Deletes a topic, and says whether the cluster holds its data. */
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/private_apis.h"
+#include "console/client/admin/topics.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/features/settings/resource_requests.h"
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/kinds.h"
 
@@ -15,10 +16,11 @@ static bool is_held(const struct list_deleted_topics_response *held, const struc
                      uuid_equal(&t->topic_id, &row->topic_id) && t->expires_ms != 0);
 }
 
-static void read_held_topics(struct action_query *q, const void *response, UNUSED void *item)
+static void read_held_topics(struct action_query *q, const struct admin_result *result,
+                             UNUSED void *item)
 {
     struct action *a = q->action;
-    q->data = restore_api_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
+    action_query_store(q, result, &q->data);
     if (q->data != NULL && a->touched && q->started_ms >= a->response_ms &&
         !is_held(q->data, a->plan.rows)) {
         a->plan.irreversible = text_or(a->plan.irreversible, "deleted records cannot be restored");
@@ -28,12 +30,10 @@ static void read_held_topics(struct action_query *q, const void *response, UNUSE
 static void query(struct action_query *q, const struct action_spec *spec,
                   UNUSED const struct model *m)
 {
-    struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
+    struct list_deleted_topics_request body = {wire_str(spec->topic), .includes_backups = true,
+                                               .leaving_broker_id = MODEL_NO_BROKER};
     q->is_optional = true; /* The preview then promises nothing. */
-    body->name = wire_str(arena_strdup(&q->arena, spec->topic));
-    body->includes_backups = true;
-    body->leaving_broker_id = MODEL_NO_BROKER;
-    action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_held_topics, NULL);
+    admin_list_deleted_topics(action_query_admin(q, read_held_topics, NULL), body);
 }
 
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
@@ -93,7 +93,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    resource_requests_delete_topics(r, &(struct resource_change){.name = a->spec.topic}, 1);
+    admin_delete_topics(admin_request_admin(r, NULL), (const char *[]){a->spec.topic}, 1);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

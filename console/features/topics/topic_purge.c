@@ -109,12 +109,11 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct alter_deleted_topic_request body = {.purge = true, .validate_only = r->validate_only};
+    struct alter_deleted_topic_request body = {.purge = true};
     if (str_equal(a->plan.rows->topic, a->spec.topic)) {
         body.purged_name = wire_str(a->plan.rows->topic);
     }
-    r->data = arena_dup(&r->arena, &body, sizeof body);
-    held_topics_send_next(r, NULL);
+    held_topics_send(r, body);
 }
 
 static const struct list_deleted_topics_response_topic *find_unfinished(const struct action *a)
@@ -182,7 +181,6 @@ const struct action_ops action_topic_purge = {
     .plan = plan_purge,
     .preview.row = held_topics_format_row,
     .send = send_request,
-    .read_response = held_topics_send_next,
     .can_validate = true,
     .advance = await_brokers,
     .verify = verify,

@@ -2,9 +2,9 @@
  * start offset (KIP-107). Each row holds a partition's old and new log start offset. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/delete_records.h"
 #include "console/base/config_value.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/partitions.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/json_file.h"
@@ -271,29 +271,16 @@ static void send_requests(struct admin_request *r, const struct action *a)
         if (is_sent[first] || rows[first].after == rows[first].before) {
             continue;
         }
-        struct delete_records_request *body = arena_alloc(&r->arena, sizeof *body);
-        ITEMS_RESERVE(&r->arena, body->topics, a->plan.row_count - first);
+        struct admin_partitions partitions = {0};
         for (int i = first; i < a->plan.row_count; i++) {
             if (rows[i].before != rows[i].after && leader_of(&rows[i]) == leader_of(&rows[first])) {
                 is_sent[i] = true;
-                struct delete_records_request_partition p = {rows[i].partition, rows[i].after};
-                ADMIN_ADD_PARTITION(r, body->topics, name, rows[i].topic,
-                                    action_rows_of_topic(&a->plan, i), p);
+                ADMIN_ADD_PARTITION(&r->arena, partitions, rows[i].topic, rows[i].partition,
+                                    .offset = rows[i].after);
             }
         }
-        body->timeout_ms = ADMIN_TIMEOUT_MS;
-        admin_request_send(r, cluster_broker(leader_of(&rows[first])), WIRE_DELETE_RECORDS,
-                           INT16_MAX, body);
-    }
-}
-
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct delete_records_response *response = body;
-    FOR_EACH_ITEM(t, response->topics) {
-        FOR_EACH_ITEM(p, t->partitions) {
-            admin_request_add_result(r, t->name, p->partition_index, p->error_code, wire_str(""));
-        }
+        admin_delete_records(admin_request_admin(r, admin_request_read_rows),
+                             leader_of(&rows[first]), partitions);
     }
 }
 
@@ -333,7 +320,6 @@ const struct action_ops action_topic_truncate = {
     .preview.kafka_file = kafka_file,
     .preview.confirm_hint = "y: delete",
     .send = send_requests,
-    .read_response = read_response,
     .verify = verify,
     .outcome.state_label = "log",
     .outcome.failed = "Truncation failed",

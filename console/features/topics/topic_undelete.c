@@ -209,11 +209,9 @@ static void send_undeletes(struct admin_request *r, const struct action *a)
     const struct restore_options *options = &a->spec.restore;
     struct alter_deleted_topic_request body = {.replace = options->replaces,
                                                .allow_lost = options->allows_loss,
-                                               .validate_only = r->validate_only,
                                                .new_name =
                                                    wire_str(text_or(options->new_name, ""))};
-    r->data = arena_dup(&r->arena, &body, sizeof body);
-    held_topics_send_next(r, NULL);
+    held_topics_send(r, body);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -242,7 +240,6 @@ const struct action_ops action_topic_undelete = {
     .plan = plan_undelete,
     .preview.row = held_topics_format_row,
     .send = send_undeletes,
-    .read_response = held_topics_send_next,
     .can_validate = true,
     .verify = verify,
     .outcome.state_label = "topic",

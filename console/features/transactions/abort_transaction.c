@@ -6,8 +6,7 @@
  * just before the marker and lose new records, so it is fenced first. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/init_producer_id.h"
-#include "common/wire/messages/write_txn_markers.h"
+#include "console/client/admin/partitions.h"
 #include "console/client/admin_client.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
@@ -179,30 +178,24 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_step(void *ctx);
 
-static enum kafka_error marker_error(const struct write_txn_markers_response *r)
+static enum kafka_error marker_error(const struct admin_result *result)
 {
-    if (r->markers.count != 1 || r->markers.items->topics.count != 1 ||
-        r->markers.items->topics.items->partitions.count != 1) {
-        return KAFKA_UNKNOWN_SERVER_ERROR;
-    }
-    enum kafka_error code = r->markers.items->topics.items->partitions.items->error_code;
+    enum kafka_error code = admin_entry_at(result, 0).code;
     /* These errors can also follow the append, so the marker may still be committed. */
     return code == KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND || code == KAFKA_NOT_LEADER_OR_FOLLOWER
                ? KAFKA_REQUEST_TIMED_OUT
                : code;
 }
 
-static void on_response(void *ctx, const struct client_result *from)
+static void on_response(void *ctx, const struct admin_result *from)
 {
     struct admin_request *r = ctx;
     const struct action_row *row = &r->plan->rows[r->result.done];
     const struct abort_step *step = row->data;
     int *fence_attempts = r->data;
-    const struct init_producer_id_response *fence = from->response;
     enum kafka_error code = from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
     if (from->error == ERR_NONE) {
-        code = step->topic == NULL ? action_map_coordinator_error(fence->error_code)
-                                   : marker_error(from->response);
+        code = step->topic == NULL ? action_map_coordinator_error(from->code) : marker_error(from);
     }
     /* The coordinator responds with this error until it has written its markers. */
     if (code == KAFKA_CONCURRENT_TRANSACTIONS && ++*fence_attempts < FENCE_ATTEMPTS) {
@@ -216,8 +209,7 @@ static void on_response(void *ctx, const struct client_result *from)
         err_set(&r->message, "the coordinator has not finished the transaction (%s)",
                 kafka_error_name(code));
     } else {
-        admin_request_set_error(
-            r, code, wire_str(from->error == ERR_NONE ? row->topic : from->error_message));
+        admin_request_set_error(r, code, from->error == ERR_NONE ? row->topic : from->message);
     }
     if (code == KAFKA_NONE && r->result.done < r->plan->row_count) {
         send_step(r);
@@ -226,44 +218,21 @@ static void on_response(void *ctx, const struct client_result *from)
     }
 }
 
-static const void *build_marker(struct arena *arena, const struct abort_step *step)
-{
-    struct write_txn_markers_request_topic topic = {
-        .name = wire_str(step->topic),
-        .partition_indexes = {arena_dup(arena, &step->partition, sizeof step->partition), 1}};
-    struct write_txn_markers_request_marker marker = {
-        .producer_id = step->producer_id,
-        .producer_epoch = step->producer_epoch,
-        .transaction_result = false,
-        .topics = {arena_dup(arena, &topic, sizeof topic), 1},
-        .coordinator_epoch = step->coordinator_epoch};
-    struct write_txn_markers_request body = {
-        .markers = {arena_dup(arena, &marker, sizeof marker), 1}};
-    return arena_dup(arena, &body, sizeof body);
-}
-
-static const void *build_fence(struct arena *arena, const struct action_row *row)
-{
-    const struct abort_step *step = row->data;
-    struct init_producer_id_request body = {.transactional_id = wire_str(row->topic),
-                                            .transaction_timeout_ms = step->timeout_ms,
-                                            .producer_id = -1,
-                                            .producer_epoch = -1};
-    return arena_dup(arena, &body, sizeof body);
-}
-
 static void send_step(void *ctx)
 {
     struct admin_request *r = ctx;
     const struct action_row *row = &r->plan->rows[r->result.done];
     const struct abort_step *step = row->data;
-    bool fence = step->topic == NULL;
-    struct client_request request =
-        client_request_of(fence ? WIRE_INIT_PRODUCER_ID : WIRE_WRITE_TXN_MARKERS,
-                          fence ? build_fence(&r->arena, row) : build_marker(&r->arena, step),
-                          ADMIN_CLIENT_TIMEOUT_MS, on_response, r);
-    request.max_version = fence ? 4 : 1;
-    admin_client_send(r->client, cluster_broker(step->broker), &request);
+    struct admin admin = admin_request_admin_with(r, on_response, r);
+    if (step->topic == NULL) {
+        admin_fence_producer(admin, step->broker, row->topic, step->timeout_ms);
+    } else {
+        admin_abort_transaction(
+            admin, step->broker,
+            (struct admin_partition){.topic = step->topic, .partition = step->partition},
+            (struct admin_transaction){step->producer_id, step->producer_epoch,
+                                       step->coordinator_epoch});
+    }
 }
 
 /* Sends the steps in order, and stops at the first failure. A marker is therefore never written

@@ -106,11 +106,19 @@ bool panel_contains(struct action *a, const char *what)
     return found;
 }
 
+static struct client_request history[4];
+
+struct client_request sent_before(int age)
+{
+    return history[age];
+}
+
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request)
 {
     assert_null(a);
-    sent = *request;
+    memmove(history + 1, history, sizeof history - sizeof *history);
+    sent = history[0] = *request;
     sent_to = target;
     sent_count++;
 }

@@ -41,6 +41,8 @@ int state_dir_remove(void); /* Returns 0 on success, like a cmocka teardown. */
 extern struct client_request sent;
 extern struct cluster_target sent_to;
 extern int sent_count;
+/* Returns the request that was sent `age` requests before the latest one, of the last four. */
+struct client_request sent_before(int age);
 
 /* The last result passed to save_response(), whose `ctx` argument must be &last_response. */
 extern struct action_response last_response;

@@ -8,6 +8,8 @@
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages/describe_cluster.h"
+#include "console/client/admin/cluster.h"
 #include "console/core/app/command_table.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/kafka_command.h"
@@ -24,11 +26,16 @@ static struct action action;
 static struct action_query *running;
 static struct client_request requests[2];
 
-/* The kind changes two objects from a queried level to 9. Each response is one int16_t. */
-static void read_level(struct action_query *q, const void *response, void *item)
+/* The kind changes two objects from a queried level to 9. Each response is that of DescribeCluster,
+ * whose controller id is the level or the row. */
+static int16_t value_of(const struct admin_result *result)
 {
-    (void)q;
-    *(int16_t *)item = *(const int16_t *)response;
+    return (int16_t)((const struct describe_cluster_response *)result->response)->controller_id;
+}
+
+static void read_level(UNUSED struct action_query *q, const struct admin_result *result, void *item)
+{
+    *(int16_t *)item = value_of(result);
 }
 
 static void query_level(struct action_query *q, const struct action_spec *spec,
@@ -37,7 +44,8 @@ static void query_level(struct action_query *q, const struct action_spec *spec,
     (void)spec;
     (void)m;
     q->data = arena_alloc(&q->arena, sizeof(int16_t));
-    action_query_send(q, cluster_any(), WIRE_METADATA, INT16_MAX, NULL, read_level, q->data);
+    admin_describe_cluster(action_query_admin(q, read_level, q->data),
+                           (struct admin_cluster_query){});
 }
 
 static bool plan_level(struct action_plan *plan, const struct action_spec *spec,
@@ -53,18 +61,19 @@ static bool plan_level(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
+static void read_row(struct admin_request *r, const struct admin_result *result)
+{
+    admin_request_add_row_result(r, value_of(result), KAFKA_NONE, "");
+}
+
 static void send_to_two_brokers(struct admin_request *r, const struct action *a)
 {
     (void)a;
     for (int i = 0; i < 2; i++) {
-        admin_request_send(r, cluster_broker(i + 1), WIRE_METADATA, INT16_MAX, NULL);
+        admin_describe_cluster(admin_at(admin_request_admin(r, read_row), cluster_broker(i + 1)),
+                               (struct admin_cluster_query){});
         requests[i] = sent;
     }
-}
-
-static void read_row(struct admin_request *r, const void *body)
-{
-    admin_request_add_row_result(r, *(const int16_t *)body, KAFKA_NONE, wire_str(""));
 }
 
 static bool verify_level(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -78,7 +87,6 @@ static const struct action_ops level = {.name = "level",
                                         .reads.query = query_level,
                                         .plan = plan_level,
                                         .send = send_to_two_brokers,
-                                        .read_response = read_row,
                                         .verify = verify_level,
                                         .outcome.failed = "Failed",
                                         .replay.irreversible = "this is a test"};
@@ -108,7 +116,9 @@ static int tear_down(void **state)
 
 static void respond(struct client_request request, int16_t value)
 {
-    request.done(request.ctx, &(struct client_result){.response = &value});
+    request.done(request.ctx,
+                 &(struct client_result){
+                     .response = &(struct describe_cluster_response){.controller_id = value}});
 }
 
 static void lose(struct client_request request, bool not_sent)

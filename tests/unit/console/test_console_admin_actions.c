@@ -429,6 +429,13 @@ static void send_throttle(void)
     admin_request_start(&request, NULL, &action, false, save_response, &last_response);
 }
 
+/* The throttle's rows 0 and 1 are brokers, and row 2 is a topic. Each has a request. */
+static void deliver_for(int row, struct client_result result)
+{
+    struct client_request of_row = sent_before(2 - row);
+    of_row.done(of_row.ctx, &result);
+}
+
 static void reply_for(int row, int16_t code)
 {
     struct incremental_alter_configs_response_response result = {
@@ -436,13 +443,14 @@ static void reply_for(int row, int16_t code)
         .error_message = wire_str("no"),
         .resource_type = row < 2 ? 4 : 2,
         .resource_name = wire_str(action.plan.rows[row].topic)};
-    reply(&(struct incremental_alter_configs_response){.responses = {&result, 1}});
+    struct incremental_alter_configs_response response = {.responses = {&result, 1}};
+    deliver_for(row, (struct client_result){.response = &response});
 }
 
-static void fail_request(enum err error, bool not_sent)
+static void fail_request(int row, enum err error, bool not_sent)
 {
-    sent.done(sent.ctx, &(struct client_result){
-                            .error = error, .error_message = "down", .not_sent = not_sent});
+    deliver_for(
+        row, (struct client_result){.error = error, .error_message = "down", .not_sent = not_sent});
 }
 
 static void open_throttle(struct cluster_state s, const char *word)
@@ -536,20 +544,21 @@ static void test_throttle_requests(void **state)
     send_throttle();
     reply_for(0, KAFKA_NONE);
     reply_for(1, KAFKA_NONE);
-    fail_request(ERR_UNREACHABLE, true);
+    fail_request(2, ERR_UNREACHABLE, true);
     /* Two requests succeeded, so this is a partial failure rather than a connection error. */
     assert_int_equal(last_response.error, ERR_NONE);
     assert_int_equal(last_response.code, KAFKA_BROKER_NOT_AVAILABLE);
     assert_int_equal(last_response.done, 2);
     send_throttle();
-    fail_request(ERR_REFUSED, true);
+    fail_request(0, ERR_REFUSED, true);
     reply_for(1, KAFKA_INVALID_REQUEST);
-    fail_request(ERR_TIMEOUT, false);
+    fail_request(2, ERR_TIMEOUT, false);
     /* The timeout outranks the other two errors, because it leaves the outcome unknown. */
     assert_true(action_error_is_ambiguous(last_response.code));
     send_throttle();
     reply_for(0, KAFKA_NONE);
-    reply(&(struct incremental_alter_configs_response){0});
+    deliver_for(
+        1, (struct client_result){.response = &(struct incremental_alter_configs_response){0}});
     reply_for(2, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send_throttle();

@@ -153,7 +153,8 @@ static void answer_round(int members, int64_t committed, enum kafka_error code)
     struct offset_fetch_response_partition p = {.committed_offset = committed, .error_code = code};
     struct offset_fetch_response_topic t = {.partitions = {&p, 1}};
     respond(WIRE_DESCRIBE_GROUPS, &(struct describe_groups_response){.groups = {&described, 1}});
-    struct metadata_response_topic topic = {.topic_id = action.plan.rows->topic_id};
+    struct metadata_response_topic topic = {.name = wire_str("a"),
+                                            .topic_id = action.plan.rows->topic_id};
     respond(WIRE_METADATA, &(struct metadata_response){.topics = {&topic, 1}});
     const struct offset_fetch_request *fetch = sent.build_body(sent.ctx, sent.max_version);
     assert_true(fetch->require_stable);

@@ -9,24 +9,21 @@
 
 #include "broker/config/broker_config.h"
 #include "common/wire/features.h"
-#include "common/wire/messages/describe_configs.h"
 #include "console/features/migration/rules.h"
 #include "tests/support/broker_settings.h"
 #include "tests/support/test_main.h"
 
 /* Evaluates a NULL-terminated list of KEY=VALUE configs. */
-static enum migration_severity evaluate(int8_t type, int8_t source, const char *const *assignments)
+static enum migration_severity evaluate(enum config_resource type, int8_t source,
+                                        const char *const *assignments)
 {
-    struct describe_configs_response_config configs[16];
-    struct describe_configs_response_result result = {.resource_type = type,
-                                                      .configs.items = configs};
+    LOCAL_ARENA(arena);
+    struct admin_config configs[16];
+    struct admin_resource result = {.type = type, .configs.items = configs};
     for (; *assignments != NULL; assignments++) {
-        size_t size = strcspn(*assignments, "=");
-        configs[result.configs.count++] =
-            (struct describe_configs_response_config){.name = {*assignments, (int32_t)size},
-                                                      .value = wire_str(*assignments + size + 1),
-                                                      .config_source = source,
-                                                      .config_type = 2};
+        char *value = arena_strdup(&arena, *assignments);
+        const char *name = strsep(&value, "=");
+        configs[result.configs.count++] = (struct admin_config){name, value, source, .type = 2};
     }
     struct migration_report report = {0};
     migration_check_configs(&report, "object", &result);
@@ -35,8 +32,8 @@ static enum migration_severity evaluate(int8_t type, int8_t source, const char *
     return worst;
 }
 
-static void expect_blocker(int8_t type, int8_t source, const char *prefix, const char *name,
-                           const char *value, bool expected)
+static void expect_blocker(enum config_resource type, int8_t source, const char *prefix,
+                           const char *name, const char *value, bool expected)
 {
     struct arena arena = {0};
     const char *list[] = {arena_printf(&arena, "%s%s=%s", prefix, name, value), NULL};
@@ -68,7 +65,8 @@ static const char *const partly_supported[][3] = {
 };
 enum { PARTLY_SUPPORTED = sizeof partly_supported / sizeof *partly_supported };
 
-static void compare_table(const struct settings_table *table, int8_t type, int8_t source)
+static void compare_table(const struct settings_table *table, enum config_resource type,
+                          int8_t source)
 {
     for (size_t i = 0; i < settings_table_count(table); i++) {
         const struct setting_def *def = settings_table_at(table, i);
@@ -92,9 +90,9 @@ static void test_every_setting(void **state)
 {
     struct broker_settings *bs = broker_settings_new();
     (void)state;
-    compare_table(bs->broker_table, MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER);
-    compare_table(bs->topic_table, MIGRATION_TOPIC, CONFIG_SOURCE_TOPIC);
-    compare_table(bs->group_table, MIGRATION_GROUP, CONFIG_SOURCE_GROUP);
+    compare_table(bs->broker_table, CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_STATIC_BROKER);
+    compare_table(bs->topic_table, CONFIG_RESOURCE_TOPIC, CONFIG_SOURCE_TOPIC);
+    compare_table(bs->group_table, CONFIG_RESOURCE_GROUP, CONFIG_SOURCE_GROUP);
     broker_settings_free(bs);
 }
 
@@ -111,8 +109,8 @@ static void test_dynamic_settings(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         enum err error = broker_settings_override_check(bs, cases[i][0], SETTING_LAYER_BROKER,
                                                         cases[i][1], NULL);
-        expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_DYNAMIC_BROKER, "", cases[i][0], cases[i][1],
-                       error != ERR_NONE);
+        expect_blocker(CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_DYNAMIC_BROKER, "", cases[i][0],
+                       cases[i][1], error != ERR_NONE);
     }
     broker_settings_free(bs);
 }
@@ -128,7 +126,7 @@ static void compare_startup(const char *const *assignments, bool starts)
     if ((valid && broker_settings_check(bs, &text) == ERR_NONE) != starts) {
         fail_msg("unexpected result for %s: %s", assignments[0], text.text);
     }
-    assert_int_equal(evaluate(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, assignments),
+    assert_int_equal(evaluate(CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_STATIC_BROKER, assignments),
                      starts ? MIGRATION_READY : MIGRATION_BLOCKER);
     broker_settings_free(bs);
 }
@@ -181,12 +179,12 @@ static void test_mechanisms(void **state)
 static void test_other_object_stores(void **state)
 {
     (void)state;
-    expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
+    expect_blocker(CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
                    "gcs.bucket.name", "b", true);
-    expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
+    expect_blocker(CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
                    "azure.container.name", "c", false);
-    expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.", "proxy.host",
-                   "h", true);
+    expect_blocker(CONFIG_RESOURCE_BROKER, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
+                   "proxy.host", "h", true);
 }
 
 static void test_feature_levels(void **state)

@@ -2,21 +2,13 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/base/clock.h"
+#include "console/client/admin/configs.h"
 #include "console/features/records/scan/key_scan.h"
 #include "console/features/records/scan/record_producer.h"
 #include "console/features/records/scan/topic_client.h"
 
 /* A topic whose settings cannot be read is trusted to keep records for this long. */
 enum { ASSUMED_RETENTION_MS = 3600000 };
-
-static void on_configs(void *ctx, const struct client_result *result)
-{
-    struct destination *d = ctx;
-    d->limits_error = topic_limits_read(result->response, &d->limits);
-    if (result->response == NULL) {
-        d->limits_error = KAFKA_REQUEST_TIMED_OUT;
-    }
-}
 
 void destination_init(struct destination *d, struct session *session, const struct options *o,
                       struct record_producer *producer, int32_t partition, int64_t started_ms)
@@ -29,11 +21,11 @@ void destination_init(struct destination *d, struct session *session, const stru
                                   partition == ANY_PARTITION ? MAX(client->partition_count, 1) : 1,
                               .started_ms = started_ms};
     LOCAL_ARENA(arena);
-    const void *body = topic_limits_request(&arena, d->client->topic);
     enum err e = session_connect(session, &o->target, NULL);
     ASSERT(e == ERR_NONE); /* The producer accepted the same addresses. */
-    session_call(session, cluster_any(),
-                 client_request_of(WIRE_DESCRIBE_CONFIGS, body, o->timeout_ms, on_configs, d));
+    struct admin admin = {session->client, &arena, .timeout_ms = o->timeout_ms};
+    d->limits_error = topic_limits_read(
+        admin_describe_resource(admin, CONFIG_RESOURCE_TOPIC, client->topic, NULL), &d->limits);
     if (o->records.new_timestamps) {
         return;
     }

@@ -5,12 +5,12 @@
 #pragma once
 
 #include "console/core/app/options.h"
-#include "console/core/poller/session.h"
+#include "console/client/admin/admin.h"
 #include "console/features/records/scan/scanner.h"
 
 struct group_position {
     const struct options *options;
-    struct session session; /* Its own loop lets a callback of the scanner wait for a commit. */
+    struct admin admin; /* Its own loop lets a callback of the scanner wait for a commit. */
     const char *topic;
     int64_t *offsets; /* By partition: the committed offset, or -1. */
     int offset_count;

@@ -5,11 +5,12 @@
 #include "console/features/records/commands/set_aside_consume.h"
 
 #include <unistd.h>
+#include <uv.h>
 
 #include "common/wire/messages/read_set_aside.h"
 #include "console/base/clock.h"
+#include "console/client/admin/call.h"
 #include "console/client/admin_client.h"
-#include "console/core/poller/session.h"
 #include "console/features/records/commands/record_output.h"
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/scan/batch_reader.h"
@@ -20,13 +21,12 @@ struct item_cursor {
     struct arena arena; /* Holds `batches`. */
     struct wire_records batches;
     int64_t damaged_bytes;
-    struct err_text error;
 };
 
 struct item_consumer {
     const struct options *options;
     const struct set_aside_entry *item;
-    struct session session;
+    struct admin admin;
     struct item_cursor current;
     struct item_cursor ahead;
     struct marker_index markers;
@@ -45,42 +45,34 @@ static void report_gap(struct item_consumer *c, const char *text)
     c->is_incomplete = true;
 }
 
-static void on_page(void *ctx, const struct client_result *result)
-{
-    struct item_cursor *at = ctx;
-    const struct read_set_aside_response *page = result->response;
-    if (page == NULL) {
-        err_set(&at->error, "ReadSetAside: %s", result->error_message);
-    } else if (page->error_code != KAFKA_NONE) {
-        err_set(&at->error, "%s: %s", kafka_error_name(page->error_code),
-                text_or(wire_str_dup(&at->arena, page->error_message),
-                        "reading an item needs Alter on the cluster and Read on the topic"));
-    } else {
-        arena_free(&at->arena);
-        at->batches.data = arena_dup(&at->arena, page->batches.data, (size_t)page->batches.size);
-        at->batches.size = page->batches.size;
-        at->damaged_bytes = page->damaged_bytes;
-        at->request.segment = page->next_segment;
-        at->request.position = page->next_position;
-        at->page_count++;
-    }
-}
-
 /* Returns false after the last page, and after an error. */
 static bool read_page(struct item_consumer *c, struct item_cursor *at)
 {
     if (at->request.segment < 0 || c->is_stopped) {
         return false;
     }
-    uv_update_time(&c->session.loop); /* The output may have blocked on a pipe. */
-    int64_t timeout_ms = c->options->has_timeout ? c->options->timeout_ms : RESTORE_TIMEOUT_MS;
-    session_call(&c->session, cluster_broker(c->item->broker),
-                 client_request_of(WIRE_READ_SET_ASIDE, &at->request, timeout_ms, on_page, at));
-    if (at->error.text[0] != '\0') {
-        report_gap(c, at->error.text);
+    struct admin admin = c->admin;
+    admin.arena = &at->arena;
+    arena_free(admin.arena);
+    const struct admin_result *result =
+        ADMIN_CALL(admin, read_set_aside, &at->request, .node = cluster_broker(c->item->broker));
+    const struct read_set_aside_response *page = result->response;
+    at->batches = (struct wire_records){page->batches.data, page->batches.size, NULL};
+    if (admin_failed(result)) {
+        report_gap(
+            c,
+            TEXT_FORMAT("%s: %s",
+                        result->error != ERR_NONE ? "ReadSetAside" : kafka_error_name(result->code),
+                        result->message[0] != '\0'
+                            ? result->message
+                            : "reading an item needs Alter on the cluster and Read on the topic"));
         c->is_stopped = true;
         return false;
     }
+    at->damaged_bytes = page->damaged_bytes;
+    at->request.segment = page->next_segment;
+    at->request.position = page->next_position;
+    at->page_count++;
     return true;
 }
 
@@ -158,7 +150,7 @@ static void print_page(struct item_consumer *c)
 
 static void print_item(struct item_consumer *c)
 {
-    admin_client_set_max_response(c->session.client, BATCH_READER_MAX_BYTES);
+    admin_client_set_max_response(c->admin.client, BATCH_READER_MAX_BYTES);
     while (read_page(c, &c->current)) {
         find_markers(c);
         print_page(c);
@@ -182,8 +174,9 @@ static void print_item(struct item_consumer *c)
 
 int set_aside_consume(const struct options *o, const struct set_aside_entry *item)
 {
-    struct err_text error;
+    LOCAL_ADMIN(admin, &o->target, o->has_timeout ? o->timeout_ms : ADMIN_STORE_TIMEOUT_MS);
     struct item_consumer c = {
+        .admin = admin,
         .options = o,
         .item = item,
         .current.request = {wire_str(item->topic), wire_str(item->log_dir), wire_str(item->name), 0,
@@ -191,13 +184,11 @@ int set_aside_consume(const struct options *o, const struct set_aside_entry *ite
         .decoder = record_decoder_new(o->target.settings, item->topic, o->timeout_ms),
         .output = {.to = stdout, .format = o->format, .is_terminal = isatty(STDOUT_FILENO)},
         .omits_dirty = o->records.committed || o->format == FORMAT_RAW};
-    session_open(&c.session, NULL, NULL);
-    if (session_connect(&c.session, &o->target, &error) == ERR_NONE) {
+    if (admin.invalid_address == NULL) {
         print_item(&c);
     } else {
-        report_gap(&c, error.text);
+        report_gap(&c, admin.invalid_address);
     }
-    session_close(&c.session);
     record_decoder_free(c.decoder);
     marker_index_free(&c.markers);
     arena_free(&c.current.arena);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "console/base/clock.h"
+#include "console/client/admin/topics.h"
 #include "console/core/poller/session.h"
 #include "console/core/text/meter.h"
 #include "console/features/records/commands/group_position.h"
@@ -423,69 +424,52 @@ bool topic_consume_has_several(const struct options *o)
     return !o->records.tail && (o->word_count > 1 || is_pattern(o->words[0]));
 }
 
-static const struct metadata_response_topic *find_topic(const struct metadata_response *response,
-                                                        const char *name)
-{
-    return ARRAY_FIND(t, response->topics.items, response->topics.count,
-                      t->name.size > 0 &&
-                          str_equal(TEXT_FORMAT("%.*s", (int)t->name.size, t->name.data), name));
-}
-
-static bool parse_partition(const struct metadata_response *response, const char *word,
+static bool parse_partition(const struct admin_metadata *metadata, const char *word,
                             char topic[TEXT_MAX], int32_t *partition)
 {
-    return find_topic(response, word) == NULL &&
+    return admin_find_topic(metadata, word) == NULL &&
            text_parse_partition(word, topic, TEXT_MAX, partition);
 }
 
 /* Returns true if `word` names a partition of a topic that another argument selects, or one that an
  * earlier argument spells differently. */
-static bool is_covered(const struct options *o, const struct metadata_response *response,
+static bool is_covered(const struct options *o, const struct admin_metadata *metadata,
                        const char *word)
 {
     char topic[TEXT_MAX];
     int32_t partition;
-    if (o->records.partition != NULL || !parse_partition(response, word, topic, &partition)) {
+    if (o->records.partition != NULL || !parse_partition(metadata, word, topic, &partition)) {
         return false;
     }
     for (int i = 0; o->words[i] != word; i++) {
         char other[TEXT_MAX];
         int32_t index;
-        if (parse_partition(response, o->words[i], other, &index) && index == partition &&
+        if (parse_partition(metadata, o->words[i], other, &index) && index == partition &&
             str_equal(other, topic)) {
             return true;
         }
     }
-    const struct metadata_response_topic *t = find_topic(response, topic);
+    const struct admin_topic *t = admin_find_topic(metadata, topic);
     return t != NULL && partition < t->partitions.count &&
            ARRAY_ANY(other, o->words, o->word_count,
                      t->is_internal ? str_equal(*other, topic) : fnmatch(*other, topic, 0) == 0);
 }
 
-static void on_topics(void *ctx, const struct client_result *result)
+static void select_topics(struct topic_names *names, const struct admin_metadata *metadata)
 {
-    struct topic_names *names = ctx;
-    const struct metadata_response *response = result->response;
-    if (result->error != ERR_NONE) {
-        PRINT_ERROR("cannot list the topics: %s", TEXT_SAFE(result->error_message));
-        names->status = 3;
-        return;
-    }
     FOR_EACH(word, names->options->words, names->options->word_count) {
         size_t before = names->count;
-        if (is_covered(names->options, response, *word)) {
+        if (is_covered(names->options, metadata, *word)) {
             continue;
         }
         if (!is_pattern(*word)) {
             *MEM_PUSH(names->items, names->count, names->capacity) = *word;
             continue;
         }
-        FOR_EACH_ITEM(t, response->topics) {
-            const char *name =
-                t->name.size > 0 ? TEXT_FORMAT("%.*s", (int)t->name.size, t->name.data) : NULL;
-            if (name != NULL && !t->is_internal && fnmatch(*word, name, 0) == 0) {
+        FOR_EACH_ITEM(t, metadata->topics) {
+            if (t->name[0] != '\0' && !t->is_internal && fnmatch(*word, t->name, 0) == 0) {
                 *MEM_PUSH(names->items, names->count, names->capacity) =
-                    arena_strdup(&names->arena, name);
+                    arena_strdup(&names->arena, t->name);
             }
         }
         if (names->count == before) {
@@ -498,18 +482,17 @@ static void on_topics(void *ctx, const struct client_result *result)
 static void list_topics(struct topic_names *names)
 {
     const struct options *o = names->options;
-    struct metadata_request all = {.topics = {NULL, -1}};
-    struct session session;
-    struct err_text error;
-    session_open(&session, NULL, NULL);
-    if (session_connect(&session, &o->target, &error) != ERR_NONE) {
-        topic_print_notice(error.text);
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    const struct admin_metadata *metadata = admin_list_topics(admin);
+    if (admin.invalid_address != NULL) {
+        topic_print_notice(admin.invalid_address);
         names->status = 2;
+    } else if (metadata->result.error != ERR_NONE) {
+        PRINT_ERROR("cannot list the topics: %s", TEXT_SAFE(metadata->result.message));
+        names->status = 3;
     } else {
-        session_call(&session, cluster_any(),
-                     client_request_of(WIRE_METADATA, &all, o->timeout_ms, on_topics, names));
+        select_topics(names, metadata);
     }
-    session_close(&session);
     ARRAY_SORT(names->items, names->count, str_compare_elements);
     size_t kept = 0;
     for (size_t i = 0; i < names->count; i++) {

@@ -115,7 +115,7 @@ static void fail_request(struct record_producer *p, const struct client_result *
     fail(p, kafka_error_retriable(code), why);
 }
 
-static void on_metadata(void *ctx, const struct client_result *result)
+static void on_metadata(void *ctx, const struct admin_result *result)
 {
     struct record_producer *p = ctx;
     struct err_text error;

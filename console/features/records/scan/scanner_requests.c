@@ -83,7 +83,7 @@ static void preset_range(struct scan_partition *p, struct offset_range range)
     p->phase = p->next < p->end ? SCAN_LIST_START : SCAN_ENDED;
 }
 
-static void on_metadata(void *ctx, const struct client_result *result)
+static void on_metadata(void *ctx, const struct admin_result *result)
 {
     struct scanner *s = ctx;
     if (s->failed) {

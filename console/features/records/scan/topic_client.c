@@ -1,8 +1,8 @@
 #include "console/features/records/scan/topic_client.h"
 
 #include "common/wire/kafka_error.h"
+#include "console/client/admin/topics.h"
 #include "console/client/admin_client.h"
-#include "console/core/poller/session.h"
 
 enum err topic_client_init(struct topic_client *c, struct uv_loop_s *loop,
                            const struct target *target, const char *topic, int64_t timeout_ms,
@@ -11,10 +11,7 @@ enum err topic_client_init(struct topic_client *c, struct uv_loop_s *loop,
     *c = (struct topic_client){.topic = topic,
                                .creator = target->auto_creates ? target : NULL,
                                .timeout_ms = timeout_ms,
-                               .retry_ms = 3 * timeout_ms,
-                               .request_topic.name = wire_str(topic)};
-    c->request.topics.items = &c->request_topic;
-    c->request.topics.count = 1;
+                               .retry_ms = 3 * timeout_ms};
     enum err e = admin_client_new(loop, target->bootstrap, target->connection, &c->admin, error);
     if (e == ERR_NONE && target->read_only) {
         admin_client_set_read_only(c->admin);
@@ -26,14 +23,16 @@ void topic_client_free(struct topic_client *c)
 {
     admin_client_free(c->admin);
     mem_free(c->leaders);
+    arena_free(&c->arena);
 }
 
 void topic_client_refresh(struct topic_client *c,
-                          void (*done)(void *ctx, const struct client_result *result), void *ctx)
+                          void (*done)(void *ctx, const struct admin_result *result), void *ctx)
 {
-    struct client_request request =
-        client_request_of(WIRE_METADATA, &c->request, c->timeout_ms, done, ctx);
-    admin_client_send(c->admin, cluster_any(), &request);
+    arena_free(&c->arena);
+    admin_describe_topics(
+        (struct admin){c->admin, &c->arena, c->timeout_ms, .done = done, .ctx = ctx}, &c->topic, 1,
+        (struct admin_topic_query){.may_create = c->may_create});
 }
 
 /* Returns the error of topic_client_update() for a response that lacks the topic. */
@@ -51,41 +50,35 @@ static enum err report_missing_topic(struct topic_client *c, struct err_text *er
                         "protected cluster; use barnabas topic create",
                         c->topic);
     }
-    c->request.allow_auto_topic_creation = true;
+    c->may_create = true;
     return ERR_BUSY;
 }
 
-enum err topic_client_update(struct topic_client *c, const struct client_result *result,
+enum err topic_client_update(struct topic_client *c, const struct admin_result *result,
                              struct err_text *error)
 {
-    const struct metadata_response *response = result->response;
+    const struct admin_metadata *metadata = (const struct admin_metadata *)result;
     if (result->error != ERR_NONE) {
-        err_set(error, "%s", result->error_message);
+        err_set(error, "%s", result->message);
         return result->error == ERR_UNSUPPORTED || admin_client_auth_failed(c->admin) ? ERR_INVALID
                                                                                       : ERR_BUSY;
     }
-    const struct metadata_response_topic *topic = NULL;
-    for (int32_t i = 0; i < response->topics.count; i++) {
-        topic = wire_str_is(response->topics.items[i].name, c->topic) ? &response->topics.items[i]
-                                                                      : topic;
-    }
-    if (topic == NULL || topic->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+    const struct admin_topic *topic = admin_find_topic(metadata, c->topic);
+    if (topic == NULL || topic->code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         return report_missing_topic(c, error);
     }
-    if (topic->error_code != KAFKA_NONE || topic->partitions.count <= 0) {
+    if (topic->code != KAFKA_NONE || topic->partitions.count <= 0) {
         err_set(error, "topic %s: %s", c->topic,
-                topic->error_code == KAFKA_NONE ? "it has no partitions"
-                                                : kafka_error_name(topic->error_code));
-        return kafka_error_retriable(topic->error_code) ? ERR_BUSY : ERR_INVALID;
+                topic->code == KAFKA_NONE ? "it has no partitions" : kafka_error_name(topic->code));
+        return kafka_error_retriable(topic->code) ? ERR_BUSY : ERR_INVALID;
     }
-    if (!uuid_is_zero(&c->topic_id) && !uuid_equal(&c->topic_id, &topic->topic_id)) {
+    if (!uuid_is_zero(&c->topic_id) && !uuid_equal(&c->topic_id, &topic->id)) {
         return ERR_FAIL(error, ERR_INVALID, "topic %s was deleted and created again", c->topic);
     }
-    c->topic_id = topic->topic_id;
-    c->request.allow_auto_topic_creation = false; /* A later deletion must not be undone. */
-    if (response->cluster_id.size > 0) {
-        snprintf(c->cluster_id, sizeof c->cluster_id, "%.*s", (int)response->cluster_id.size,
-                 response->cluster_id.data);
+    c->topic_id = topic->id;
+    c->may_create = false; /* A later deletion must not be undone. */
+    if (metadata->cluster_id[0] != '\0') {
+        snprintf(c->cluster_id, sizeof c->cluster_id, "%s", metadata->cluster_id);
     }
     if (topic->partitions.count > c->partition_count) {
         c->leaders = mem_realloc(c->leaders, (size_t)topic->partitions.count * sizeof *c->leaders);
@@ -94,38 +87,23 @@ enum err topic_client_update(struct topic_client *c, const struct client_result 
         c->leaders[c->partition_count++] = -1;
     }
     FOR_EACH_ITEM(p, topic->partitions) {
-        if (p->partition_index >= 0 && p->partition_index < c->partition_count) {
-            c->leaders[p->partition_index] = p->leader_id;
+        if (p->partition >= 0 && p->partition < c->partition_count) {
+            c->leaders[p->partition] = p->broker;
         }
     }
     return ERR_NONE;
 }
 
-struct lookup {
-    struct session session;
-    struct topic_client client;
-    enum err result;
-};
-
-static void on_lookup(void *ctx, const struct client_result *result)
-{
-    struct lookup *l = ctx;
-    struct err_text error;
-    l->result = topic_client_update(&l->client, result, &error);
-    session_stop(&l->session);
-}
-
 enum err topic_client_look_up(const struct target *target, const char *topic, int64_t timeout_ms)
 {
-    struct lookup l = {.result = ERR_INVALID};
-    struct err_text error;
-    session_open(&l.session, NULL, NULL);
-    if (topic_client_init(&l.client, &l.session.loop, target, topic, timeout_ms, &error) ==
-        ERR_NONE) {
-        topic_client_refresh(&l.client, on_lookup, &l);
-        session_run(&l.session);
-        topic_client_free(&l.client);
+    LOCAL_ADMIN(admin, target, timeout_ms);
+    if (admin.invalid_address != NULL) {
+        return ERR_INVALID;
     }
-    session_close(&l.session);
-    return l.result;
+    struct topic_client c = {admin.client, topic, .creator = target->auto_creates ? target : NULL};
+    struct err_text error;
+    auto metadata = admin_describe_topics(admin, &topic, 1, (struct admin_topic_query){});
+    enum err e = topic_client_update(&c, &metadata->result, &error);
+    mem_free(c.leaders);
+    return e;
 }

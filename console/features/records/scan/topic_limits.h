@@ -1,7 +1,7 @@
 /* The settings that decide whether a topic accepts a copied record, and how long it keeps it. */
 #pragma once
 
-#include "common/wire/messages/describe_configs.h"
+#include "console/client/admin/configs.h"
 
 /* Each limit is INT64_MAX if there is none or it is unknown. */
 struct topic_limits {
@@ -14,9 +14,5 @@ struct topic_limits {
     bool uses_append_time;
 };
 
-/* Returns a DescribeConfigs request, allocated in `arena`. It borrows `topic`. */
-struct describe_configs_request *topic_limits_request(struct arena *arena, const char *topic);
-/* Reads the response to that request, which may be NULL. Always fills in `out`, and returns the
- * topic's error code, or UNKNOWN_SERVER_ERROR if the response lacks the topic. */
-enum kafka_error topic_limits_read(const struct describe_configs_response *response,
-                                   struct topic_limits *out);
+/* Reads the result of admin_describe_resource(). Always fills in `out`, and returns the error. */
+enum kafka_error topic_limits_read(const struct admin_configs *configs, struct topic_limits *out);
