@@ -16,6 +16,7 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/app/command_table.h"
 #include "console/core/app/commands.h"
+#include "console/core/app/interactive/console_options.h"
 #include "console/core/app/interactive/interactive_main_loop.h"
 #include "console/core/app/options.h"
 #include "console/core/app/output/list_options.h"
@@ -79,7 +80,7 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
         e = connection_options_new(context.settings, &o->target.connection, &text);
         /* An ignored property is often the cause. */
         if (e != ERR_NONE && o->target.notice[0] != '\0') {
-            report_usage_error(o->target.notice, o->check);
+            report_usage_error(o->target.notice, options_is_check(o));
         }
     }
     /* The screens show the cluster before any change, but a shell command would just make it. */
@@ -94,10 +95,10 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
         identify_contexts(&o->target, &context);
     }
     if (e != ERR_NONE) {
-        status = report_usage_error(text.text, o->check);
+        status = report_usage_error(text.text, options_is_check(o));
     } else {
         if (o->target.notice[0] != '\0' && !o->command->opens_console) {
-            report_usage_error(o->target.notice, o->check);
+            report_usage_error(o->target.notice, options_is_check(o));
         }
         status = dispatch(o, next);
     }
@@ -132,6 +133,7 @@ static size_t public_argument_size(const char *argument)
 
 int main(int argc, char **argv)
 {
+    LOCAL_ARENA(arena);
     struct options o;
     struct err_text text;
     crash_install("barnabas");
@@ -148,8 +150,8 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], SHELL_COMPLETION_ARGUMENT) == 0) {
         return shell_completion_print_candidates(argv[2]);
     }
-    if (options_parse(argc, argv, &o, &text) != ERR_NONE) {
-        return report_usage_error(text.text, o.check);
+    if (options_parse(argc, argv, &arena, &o, &text) != ERR_NONE) {
+        return report_usage_error(text.text, options_is_check(&o));
     }
     if (o.help) {
         return help_run(&o);
@@ -168,20 +170,19 @@ int main(int argc, char **argv)
     int status = run(&o, next);
     while (next[0] != '\0') {
         char name[APP_NEXT_BYTES];
+        struct console_options *shown = console_options_of(&o);
+        shown->from = NULL;
+        shown->theme_is_set = shown->mouse_is_set = true;
         struct options other = {.command = &command_table_default,
+                                .own = shown,
                                 .target = kept,
                                 .no_recording = o.no_recording,
-                                .redact = o.redact,
                                 .timeout_ms = o.timeout_ms,
-                                .interval_ms = o.interval_ms,
-                                .display = o.display,
-                                .theme_is_set = true,
-                                .mouse_is_set = true};
+                                .interval_ms = o.interval_ms};
         other.target.context = name;
         memcpy(name, next, sizeof name);
         next[0] = '\0';
         status = run(&other, next);
-        o.display = other.display;
     }
     return status;
 }

@@ -138,9 +138,10 @@ static void run_line(char *line)
     while ((words[count] = strsep(&line, " ")) != NULL) {
         count++;
     }
+    LOCAL_ARENA(arena);
     struct options o;
     struct err_text text;
-    if (options_parse(count, words, &o, &text) != ERR_NONE) {
+    if (options_parse(count, words, &arena, &o, &text) != ERR_NONE) {
         fprintf(stderr, "%s\n", text.text);
         abort();
     }

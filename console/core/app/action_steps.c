@@ -73,12 +73,12 @@ static int attempt_step(const struct action_step *step, struct action_run *run)
     struct err_text text;
     int count = FIND_INDEX(i, OPTIONS_MAX_WORDS, step->words[i] == NULL);
     ASSERT(count >= 0);
-    if (action_parse(&spec, step->action, step->words, count, clock_ms(), run->journal, &text) !=
+    struct action_arguments arguments = {step->words, count, step->options, run->options->copy};
+    if (action_parse_command(&spec, step->action, &arguments, clock_ms(), run->journal, &text) !=
         ERR_NONE) {
         text_format(run->message, "%s", text.text);
         return RUN_ACTION_USAGE;
     }
-    spec.copy = run->options->copy;
     return action_runner_run(run, &spec);
 }
 

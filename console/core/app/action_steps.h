@@ -9,6 +9,7 @@ struct action_ops;
 struct action_step {
     const struct action_ops *action;
     const char *words[OPTIONS_MAX_WORDS]; /* its arguments; they end with NULL */
+    const void *options;                  /* see action_arguments.options */
     const char *password;                 /* if it needs one */
     const char *title; /* Replaces the action's in the line about a success, unless it is NULL. */
     int64_t retry_ms;  /* how long to repeat a refused step, as after a change of the controller */

@@ -1,9 +1,10 @@
 #include "console/core/app/command_table.h"
 
 #include "console/core/app/commands.h"
+#include "console/core/engine/action_ops.h"
 #include "console/core/feature.h"
 
-enum { MAX_ROWS = 400 };
+enum { MAX_ROWS = 1000 };
 
 /* The rows of one type from all features, in the order of their positions. */
 struct sorted_rows {
@@ -38,13 +39,35 @@ struct collection {
     struct sorted_rows nouns;
     struct sorted_rows commands;
     struct sorted_rows aliases;
+    struct sorted_rows options;
 };
+
+const struct parameter *command_table_parameters(const struct command *c)
+{
+    return c->parameters == nullptr && c->action != nullptr ? c->action->parameters : c->parameters;
+}
 
 static void collect(struct collection *all, const struct feature_grammar *g)
 {
     INSERT_TABLE(&all->nouns, g->nouns);
     INSERT_TABLE(&all->commands, g->commands);
     INSERT_TABLE(&all->aliases, g->aliases);
+    INSERT_TABLE(&all->options, g->options);
+    for (const struct command *c = g->commands; c != nullptr && c->name != nullptr; c++) {
+        INSERT_TABLE(&all->options, command_table_parameters(c));
+        INSERT_TABLE(&all->options, c->shared_parameters);
+    }
+}
+
+static void copy_options(struct parameter *to, const struct sorted_rows *all)
+{
+    struct parameter *end = to;
+    FOR_EACH_ITEM(item, *all) {
+        const struct parameter *row = item->row;
+        if (!str_equal(row->name, PARAMETER_ARGUMENT) && parameter_find(to, row->name) == nullptr) {
+            *end++ = *row;
+        }
+    }
 }
 
 /* Copies the commands of `noun`, each followed by its forms, and returns the end of the copies.
@@ -74,6 +97,7 @@ static struct grammar build_grammar()
     static struct command_noun nouns[MAX_ROWS + 1];
     static struct command commands[MAX_ROWS + 1];
     static struct command_alias aliases[MAX_ROWS + 1];
+    static struct parameter options[MAX_ROWS + 1];
     struct collection all = {};
     collect(&all, &command_table_core);
     FEATURES_EACH(g, grammar) {
@@ -90,7 +114,8 @@ static struct grammar build_grammar()
     for (int i = 0; i < all.aliases.count; i++) {
         aliases[i] = *(const struct command_alias *)all.aliases.items[i].row;
     }
-    return (struct grammar){commands, nouns, aliases, prompt_options_run_action};
+    copy_options(options, &all.options);
+    return (struct grammar){commands, nouns, aliases, options, prompt_options_run_action};
 }
 
 const struct grammar *command_table()

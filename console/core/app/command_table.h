@@ -6,6 +6,8 @@
 
 /* Returns the grammar, which the first call builds. Only the main thread may call this. */
 const struct grammar *command_table();
+/* Returns the table of the command's own parameters, which may be that of its action, or NULL. */
+const struct parameter *command_table_parameters(const struct command *c);
 
 /* The commands of the console itself. */
 extern const struct feature_grammar command_table_core;

@@ -1,6 +1,7 @@
 /* The commands of the console itself, which belong to no feature. */
 #include "console/core/app/command_table.h"
 #include "console/core/app/commands.h"
+#include "console/core/app/interactive/console_options.h"
 #include "console/core/app/options.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/ui/commands.h"
@@ -8,15 +9,25 @@
 
 #define DISPLAY_OPTIONS "interval theme no-mouse"
 
-const struct command command_table_default = {
-    "", "", "open the interactive console", .opens_console = true,
-    .options = DISPLAY_OPTIONS " from redact " COMMAND_PROTO_OPTIONS};
+const struct command command_table_default = {"",
+                                              "",
+                                              "open the interactive console",
+                                              .opens_console = true,
+                                              .shared_parameters = console_options_parameters,
+                                              .options = DISPLAY_OPTIONS " from redact"};
+
+static enum err prepare_replay(struct options *o, UNUSED struct err_text *text)
+{
+    o->replay = o->words[0];
+    return ERR_NONE;
+}
 
 static const struct command commands[] = {
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv", .position = 230},
     {"cluster replay", "FILE|last", "open the console on recorded cluster state",
-     .opens_console = true, .prepare = options_take_replay_argument, .access = COMMAND_LOCAL,
+     .opens_console = true, .prepare = prepare_replay,
+     .shared_parameters = console_options_parameters, .access = COMMAND_LOCAL,
      .options = DISPLAY_OPTIONS, .example = "last", .position = 260},
 
     {"help", "[NOUN [VERB]]", "show help", .run = help_run, .prompt = prompt_commands_help,
@@ -51,4 +62,5 @@ static const struct command_alias aliases[] = {
     {.name = nullptr},
 };
 
-const struct feature_grammar command_table_core = {.commands = commands, .aliases = aliases};
+const struct feature_grammar command_table_core = {
+    .commands = commands, .aliases = aliases, .options = options_general};

@@ -6,7 +6,7 @@
 #include "console/core/app/options.h"
 #include "console/core/snapshot/parts.h"
 
-static const char *help_of(const struct option_row *row)
+static const char *help_of(const struct parameter *row)
 {
     const struct setting_def *def = client_config_defs;
     while (row->setting != NULL && strcmp(def->name, row->setting) != 0) {
@@ -33,7 +33,7 @@ static const char commands_intro[] =
     "A change prints its plan, rechecks it against the cluster, then runs it.";
 
 /* Formats an option's synopsis, such as "-b, --bootstrap-server HOST:PORT[,...]". */
-static void option_text(const struct option_row *row, const char *no_letter, char out[80])
+static void option_text(const struct parameter *row, const char *no_letter, char out[80])
 {
     char letter[8];
     snprintf(letter, sizeof letter, "-%c, ", row->letter);
@@ -70,9 +70,9 @@ static void print_help_entry(FILE *to, const char *term, const char *text)
 static void print_options(FILE *to, const struct command *c, bool general)
 {
     static const char *const formats[] = {"table|json", "table|json|csv", "table|json|csv|raw"};
-    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+    PARAMETERS_EACH(row, command_table()->options) {
         char left[80];
-        struct option_row shown = *row;
+        struct parameter shown = *row;
         if (strcmp(row->name, "format") == 0) {
             bool has_raw = options_format_applies(FORMAT_RAW, c);
             shown.value = formats[options_format_applies(FORMAT_CSV, c) + has_raw];
@@ -136,7 +136,7 @@ static void print_command_help(FILE *to, const struct command *c)
     if (command_form_option(c) == NULL && command_next_form(c) != NULL) {
         print_forms(to, c);
     }
-    if (c->access != COMMAND_STANDALONE || c->options != NULL) {
+    if (c->access != COMMAND_STANDALONE || c->parameters != NULL) {
         fprintf(to, "\nOptions%s:\n",
                 c->access == COMMAND_STANDALONE
                     ? ""
@@ -289,7 +289,7 @@ static void man_commands(struct bytes *to, bool in_shell)
             continue;
         }
         help_of_command(c, help);
-        for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+        PARAMETERS_EACH(row, command_table()->options) {
             if (in_shell && !row->is_general && option_applies(row, c)) {
                 text_add(help, "%s--%s", separator, row->name);
                 separator = ", ";
@@ -305,7 +305,7 @@ static void man_commands(struct bytes *to, bool in_shell)
 static void man_options(struct bytes *to, bool general)
 {
     char left[80];
-    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+    PARAMETERS_EACH(row, command_table()->options) {
         if (row->is_general == general) {
             option_text(row, "", left);
             man_term(to, left, help_of(row));

@@ -2,14 +2,19 @@
 #include "console/core/app/options.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/ui/commands.h"
+#include "console/features/overview/commands.h"
 #include "console/features/records/commands.h"
+#include "console/features/records/commands/record_options.h"
+#include "console/features/what_if/commands.h"
 
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)
 {
+    LOCAL_ARENA(arena);
     struct options o;
     struct err_text why;
-    if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
-        action_dialog_run_command(ui, o.command, o.words, o.word_count, o.copy.skips_handover);
+    if (options_parse_prompt(call, &arena, &o, &why) == ERR_NONE) {
+        action_dialog_run_command(ui, o.command,
+                                  (struct action_arguments){o.words, o.word_count, o.own, o.copy});
     } else {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
     }
@@ -17,12 +22,13 @@ void prompt_options_run_action(struct ui *ui, const struct command_call *call)
 
 void prompt_options_what_if(struct ui *ui, const struct command_call *call)
 {
+    LOCAL_ARENA(arena);
     struct options o;
     struct err_text why;
     if (call->count == 0) {
         prompt_commands_what_if(ui, NULL, NULL);
-    } else if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
-        prompt_commands_what_if(ui, o.rack, o.brokers);
+    } else if (options_parse_prompt(call, &arena, &o, &why) == ERR_NONE) {
+        prompt_commands_what_if(ui, what_if_options_of(&o)->rack, what_if_options_of(&o)->brokers);
     } else {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
     }
@@ -30,11 +36,12 @@ void prompt_options_what_if(struct ui *ui, const struct command_call *call)
 
 void prompt_options_events(struct ui *ui, const struct command_call *call)
 {
+    LOCAL_ARENA(arena);
     struct options o;
     struct err_text why;
     struct view_target to = VIEW_TARGET(VIEW_EVENTS);
-    if (options_parse_prompt(call, &o, &why) == ERR_NONE &&
-        print_view_select_events(&o, ui->now_ms, &to, &why)) {
+    if (options_parse_prompt(call, &arena, &o, &why) == ERR_NONE &&
+        events_select(&o, ui->now_ms, &to, &why)) {
         view_stack_open_target(ui, &to);
     } else {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
@@ -45,6 +52,7 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
 {
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition = ANY_PARTITION;
+    LOCAL_ARENA(arena);
     struct options o;
     struct query q;
     struct err_text why;
@@ -55,7 +63,7 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
            call->words[before_jq.count - 1] - call->words[0] >= jq - call->text) {
         before_jq.count--;
     }
-    if (options_parse_prompt(&before_jq, &o, &why) != ERR_NONE) {
+    if (options_parse_prompt(&before_jq, &arena, &o, &why) != ERR_NONE) {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
         return;
     }
@@ -73,17 +81,16 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
     }
     query_init(&q, topic, partition);
     err_set(&why, "the partition is given twice");
-    if ((o.records.partition == NULL ||
+    if ((record_options_of(&o)->partition == NULL ||
          (partition == ANY_PARTITION &&
-          query_set(&q, "partition", o.records.partition, 0, &why))) &&
-        topic_consume_add_conditions(&o.records, &q, &why) &&
-        query_parse(&q, jq, ui->now_ms, &why)) {
+          query_set(&q, "partition", record_options_of(&o)->partition, 0, &why))) &&
+        topic_consume_add_conditions(o.own, &q, &why) && query_parse(&q, jq, ui->now_ms, &why)) {
         record_commands_open_query(ui, &q);
         if (columns.count > 0) {
             record_commands_show_columns(ui, &columns);
         }
         /* The advice for a stalled group has this option, and must work at the prompt too. */
-        if (o.records.limit > 0) {
+        if (record_options_of(&o)->limit > 0) {
             UI_INFORM(ui, "--limit applies only in a shell; this list continues past it");
         }
     } else {

@@ -193,8 +193,10 @@ static int run_command(const struct options *o, struct change_journal *journal)
     const struct command *c = o->command;
     const char *const *words =
         selects_by_pattern(o) ? (const char *const[]){MARKED_ARGUMENT} : o->words;
-    enum err e = action_parse(&spec, command_for_arguments(c, words, o->word_count).action, words,
-                              o->word_count, clock_ms(), journal, &text);
+    struct action_arguments arguments = {words, o->word_count, o->own, o->copy};
+    arguments.copy.is_exact = o->plan_path != NULL || o->rollback_path != NULL;
+    enum err e = action_parse_command(&spec, command_for_arguments(c, words, o->word_count).action,
+                                      &arguments, clock_ms(), journal, &text);
     if (e != ERR_NONE) {
         return run_action_fail(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
                                text.text);
@@ -205,9 +207,6 @@ static int run_command(const struct options *o, struct change_journal *journal)
         action_spec_free(&spec);
         return status;
     }
-    spec.copy = o->copy;
-    spec.restore = o->restore;
-    spec.copy.is_exact = o->plan_path != NULL || o->rollback_path != NULL;
     return run_spec(o, journal, &spec);
 }
 

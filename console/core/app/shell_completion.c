@@ -53,7 +53,7 @@ struct typed_line {
     int argc;
     const char *operands[MAX_WORDS];
     int operand_count;
-    const struct option_row *pending; /* The option whose value is being typed, or NULL. */
+    const struct parameter *pending; /* The option whose value is being typed, or NULL. */
     const struct model *model;
 };
 
@@ -72,7 +72,7 @@ static void add_word(struct typed_line *line, char *word)
     } else if (!command_word_is_option(word) || selects_form(line, word)) {
         line->operands[line->operand_count++] = word;
     } else {
-        for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+        PARAMETERS_EACH(row, command_table()->options) {
             bool named = word[1] == '-' ? strcmp(word + 2, row->name) == 0
                                         : strlen(word) == 2 && word[1] == row->letter;
             if (named && row->value != NULL && row->value[0] != '[') {
@@ -85,6 +85,7 @@ static void add_word(struct typed_line *line, char *word)
 static const struct model *poll_names(void *ctx)
 {
     struct typed_line *line = ctx;
+    LOCAL_ARENA(arena);
     struct options o;
     struct context context;
     struct err_text text;
@@ -93,7 +94,7 @@ static const struct model *poll_names(void *ctx)
         return line->model;
     }
     /* The unfinished command is invalid, but its connection options are stored regardless. */
-    options_parse(line->argc, line->argv, &o, &text);
+    options_parse(line->argc, line->argv, &arena, &o, &text);
     o.timeout_ms = CLUSTER_TIMEOUT_MS;
     if (context_apply(&o.target, &context, &text) == ERR_NONE &&
         !connection_options_need_prompt(context.settings) &&
@@ -118,7 +119,7 @@ static void offer_options(const struct completion *c, const struct typed_line *l
     struct command_call call = {.command = &command_table_default};
     command_resolve(command_table(), line->operands, line->operand_count, &call);
     completion_offer_forms(c, call.command);
-    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+    PARAMETERS_EACH(row, command_table()->options) {
         if (option_applies(row, call.command)) {
             char word[80];
             snprintf(word, sizeof word, "--%s", row->name);
@@ -175,7 +176,7 @@ static char *find_word_end(char *text)
     return from == NULL ? NULL : strchr(from, ' ');
 }
 
-static void offer_option_value(const struct completion *c, const struct option_row *row)
+static void offer_option_value(const struct completion *c, const struct parameter *row)
 {
     if (command_list_contains("filter sort columns", row->name)) {
         offer_columns(c->prefix + strspn(c->prefix, "'\""), c->ctx);

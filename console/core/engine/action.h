@@ -72,7 +72,6 @@ struct action_copy_options {
     bool no_wait;     /* Submit all the work at once, and leave it to the cluster. */
     bool is_exact; /* The plan is saved to a file, so the controller must not choose other moves. */
     bool skips_handover;    /* Elect at once, without waiting for the current leader. */
-    bool allows_two_voters; /* One of three voters may be removed. */
     bool keeps_factor;      /* Refuse to change a replication factor. */
     bool keeps_throttles;   /* Do not remove the throttles after a verification or cancellation. */
 };
@@ -95,7 +94,6 @@ struct action_spec {
     int mark_count;
     const char *marks_path; /* The file that lists the marks, or NULL. */
     struct action_copy_options copy;
-    struct restore_options restore;
     struct change_entry *entry;     /* The earlier action to resume or undo, or NULL; owned. */
     bool undo;                      /* True to undo `entry`, false to resume it. */
     bool ends_maintenance;          /* The undo also clears a mark that `entry` has not set. */
@@ -112,6 +110,15 @@ struct action_spec {
     const void *queried;
 };
 
+/* What follows NOUN VERB in the command of an action. */
+struct action_arguments {
+    const char *const *words;
+    int count;
+    /* A struct of the type of the kind's data, with the values of its options. May be NULL. */
+    const void *options;
+    struct action_copy_options copy;
+};
+
 /* Makes a spec of kind `ops` without a target. */
 void action_spec_init(struct action_spec *spec, const struct action_ops *ops);
 /* Makes a spec from the arguments after NOUN VERB. `journal` may be NULL if the kind does not use
@@ -119,6 +126,10 @@ void action_spec_init(struct action_spec *spec, const struct action_ops *ops);
 enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
                       const char *const args[], int count, int64_t now_ms,
                       struct change_journal *journal, struct err_text *text);
+/* Like action_parse(), with options. */
+enum err action_parse_command(struct action_spec *spec, const struct action_ops *ops,
+                              const struct action_arguments *arguments, int64_t now_ms,
+                              struct change_journal *journal, struct err_text *text);
 void action_spec_free(struct action_spec *spec);
 
 /* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns

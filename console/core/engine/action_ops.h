@@ -7,6 +7,7 @@
 #include "console/core/engine/action_query.h"
 #include "console/core/engine/admin_request.h"
 #include "console/core/poller/poller.h"
+#include "console/core/text/parameter.h"
 
 enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_END };
 
@@ -112,11 +113,14 @@ struct action_ops {
     const char *name; /* The name in the change journal, such as "elect". It must never change. */
     size_t data_size; /* The size of spec->data, which starts zeroed. */
 
-    /* These read the arguments after NOUN VERB into `spec`: each of `arguments` reads one, if it is
-     * given, and parse() reads the rest from spec->args. The command table has checked their
-     * number. Strings must be copied to spec->arena. On failure, they set `text` and return
-     * ERR_INVALID for a usage error, or another error. Default: there are no arguments. */
+    /* These three read the command, in this order. Each may be NULL. The command's synopsis has
+     * checked the number of arguments. `arguments` store the first ones as the spec's target.
+     * `parameters` store the next ones, and the kind's own options, in spec->data. parse() checks
+     * that they go together, and reads any others from spec->args; it must copy those to
+     * spec->arena. On failure, the functions set `text` and return ERR_INVALID for a usage error,
+     * or another error. */
     enum err (*arguments[2])(struct action_spec *spec, const char *word, struct err_text *text);
+    const struct parameter *parameters;
     enum err (*parse)(struct action_spec *spec, struct err_text *text);
     /* Completes a spec whose meaning depends on the cluster; may change its kind. Runs once, before
      * the first plan, when only the metadata is sure to have been read. Default: nothing. */

@@ -38,29 +38,47 @@ void action_spec_free(struct action_spec *spec)
     memset(spec, 0, sizeof *spec);
 }
 
-enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
-                      const char *const args[], int count, int64_t now_ms,
-                      struct change_journal *journal, struct err_text *text)
+static enum err read_arguments(struct action_spec *spec, const void *options, struct err_text *text)
 {
+    const struct action_ops *ops = spec->ops;
+    FOR_EACH(set, ops->arguments, ARRAY_LENGTH(ops->arguments)) {
+        if (*set != NULL && spec->arg_count > 0) {
+            spec->arg_count--;
+            RETURN_IF_ERROR((*set)(spec, *spec->args++, text));
+        }
+    }
+    RETURN_IF_ERROR(parameter_store_arguments(ops->parameters, &spec->args, &spec->arg_count,
+                                              spec->data, &spec->arena, text));
+    if (options != NULL) {
+        parameter_copy_options(ops->parameters, options, spec->data, &spec->arena);
+    }
+    return ops->parse == NULL ? ERR_NONE : ops->parse(spec, text);
+}
+
+enum err action_parse_command(struct action_spec *spec, const struct action_ops *ops,
+                              const struct action_arguments *arguments, int64_t now_ms,
+                              struct change_journal *journal, struct err_text *text)
+{
+    ASSERT(parameter_struct_size(ops->parameters) <= ops->data_size);
     action_spec_init(spec, ops);
     spec->now_ms = now_ms;
     spec->journal = journal;
-    spec->args = args;
-    spec->arg_count = count;
-    enum err e = ERR_NONE;
-    FOR_EACH(set, ops->arguments, ARRAY_LENGTH(ops->arguments)) {
-        if (e == ERR_NONE && *set != NULL && spec->arg_count > 0) {
-            spec->arg_count--;
-            e = (*set)(spec, *spec->args++, text);
-        }
-    }
-    if (e == ERR_NONE && ops->parse != NULL) {
-        e = ops->parse(spec, text);
-    }
+    spec->args = arguments->words;
+    spec->arg_count = arguments->count;
+    enum err e = read_arguments(spec, arguments->options, text);
+    spec->copy = arguments->copy;
     if (e != ERR_NONE) {
         action_spec_free(spec);
     }
     return e;
+}
+
+enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
+                      const char *const args[], int count, int64_t now_ms,
+                      struct change_journal *journal, struct err_text *text)
+{
+    return action_parse_command(spec, ops, &(struct action_arguments){args, .count = count}, now_ms,
+                                journal, text);
 }
 
 enum err action_replan(UNUSED struct action_spec *spec, UNUSED struct err_text *text)

@@ -12,13 +12,12 @@
  */
 enum { CATALOG_SUMMED_PARTITIONS_MAX = 1000 };
 
-/* The options of the backup commands and of `topic undelete`. Strings are NULL unless given. */
+/* The options of `backup list` and `backup restore`. Strings are NULL unless given. */
 struct restore_options {
     const char *key_prefix;
     const char *cluster_id;
     const char *new_name;
-    int64_t at_ms; /* These two are Unix times, or 0. */
-    int64_t before_ms;
+    int64_t at_ms; /* Unix time, or 0. */
     bool lists_points;
     enum restore_gap_policy on_gap;
     bool verifies;
@@ -29,9 +28,6 @@ struct restore_options {
     bool allows_expiry;
     bool borrows;
     bool skips_groups;
-    bool replaces;
-    bool allows_loss;
-    bool purges_unheld;
 };
 
 struct catalog_partition {

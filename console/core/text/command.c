@@ -229,12 +229,8 @@ bool command_check_count(const struct command *c, int count, struct err_text *te
 
 bool command_parse_broker(const char *word, int32_t *out, struct err_text *text)
 {
-    int64_t id = 0;
-    if (!str_parse_unsigned(word, INT32_MAX, &id)) {
-        return ERR_FAIL(text, false, "%.300s: expected a broker id", word);
-    }
-    *out = (int32_t)id;
-    return true;
+    const char *expected = parameter_parse_broker(out, word);
+    return expected == NULL || ERR_FAIL(text, false, "%.300s: expected %s", word, expected);
 }
 
 int command_typo_count(const char *typed, const char *name)

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "console/base/text_format.h"
+#include "console/core/text/parameter.h"
 
 struct action_ops;
 struct command_call;
@@ -15,6 +16,7 @@ struct options;
 struct ui;
 struct view_ops;
 struct view_section;
+struct view_target;
 
 enum { COMMANDS_MAX_WORDS = 24 }; /* The most words in a command, including its name. */
 
@@ -50,17 +52,26 @@ struct command {
     const char *file_synopsis;
     const char *file_help;
     const struct view_ops *view;
-    const struct view_section *section;  /* The rows of `view` that it shows, or NULL for all. */
+    const struct view_section *section; /* The rows of `view` that it shows, or NULL for all. */
+    /* Limits the printed view by the command's options, or returns false and sets `text`. */
+    bool (*limit_view)(const struct options *o, int64_t now_ms, struct view_target *to,
+                       struct err_text *text);
     int (*run)(const struct options *o); /* Returns the exit status. */
     void (*prompt)(struct ui *ui, const struct command_call *call);
     const struct view_ops *prompt_view; /* The view that `prompt` opens, if `view` is NULL. */
     bool opens_console;                 /* In the shell, it starts the interactive console. */
 
-    /* The long options that it accepts, separated by spaces, besides the general ones. An action
+    /* Its own options and arguments, whose values are then in options.own. May be NULL. Those of
+     * an action are in its kind instead. */
+    const struct parameter *parameters;
+    /* A table of options that several commands share, and `options` selects from. May be NULL. */
+    const struct parameter *shared_parameters;
+    /* The names of its other options, separated by spaces, besides the general ones. An action
      * also accepts --dry-run, --confirm and --kafka-command, and a view --replay. */
     const char *options;
     const char *formats; /* Values of --format besides table and json. A view also has csv. */
-    /* Validates the arguments and options in the shell, and may rewrite them. May be NULL. */
+    /* Checks that the options go together, and sets those whose default depends on others. May be
+     * NULL. */
     enum err (*prepare)(struct options *o, struct err_text *text);
     enum command_access access;
     bool is_check; /* Exit status 2 means "critical", so invalid arguments exit with 3. */
@@ -74,7 +85,6 @@ struct command {
 /* Parts of command.options that several features use. */
 #define COMMAND_SAVE_OPTIONS  "save-plan save-rollback"
 #define COMMAND_MOVE_OPTIONS  COMMAND_SAVE_OPTIONS " throttle"
-#define COMMAND_PROTO_OPTIONS "proto-file proto-path key-message value-message"
 
 struct command_noun {
     const char *name;
@@ -95,6 +105,7 @@ struct feature_grammar {
     const struct command_noun *nouns;
     const struct command *commands;
     const struct command_alias *aliases;
+    const struct parameter *options; /* Those that set a client setting. */
 };
 
 /* The rows of all features, in order. The forms of a command follow it. Each array ends with a row
@@ -103,6 +114,7 @@ struct grammar {
     const struct command *commands;
     const struct command_noun *nouns;
     const struct command_alias *aliases; /* Short forms: one word, which is not a noun. */
+    const struct parameter *options;     /* Of all commands; each name occurs once. */
     /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
     void (*run_with_options)(struct ui *ui, const struct command_call *call);
 };

@@ -78,15 +78,15 @@ static void add_marks(const struct ui *ui, struct action_spec *spec)
 
 /* Shows the error and returns false if actions are disabled or `words` are not valid arguments. */
 static bool parse(struct ui *ui, struct action_spec *spec, const struct command *c,
-                  const char *const words[], int count)
+                  struct action_arguments arguments)
 {
     struct err_text why;
     if (is_forbidden(ui)) {
         return false;
     }
-    bool valid =
-        command_check_count(c, count, &why) &&
-        action_parse(spec, c->action, words, count, ui->now_ms, ui->journal, &why) == ERR_NONE;
+    bool valid = command_check_count(c, arguments.count, &why) &&
+                 action_parse_command(spec, c->action, &arguments, ui->now_ms, ui->journal, &why) ==
+                     ERR_NONE;
     if (!valid) {
         UI_WARN(ui, "%s", why.text);
     }
@@ -96,7 +96,8 @@ static bool parse(struct ui *ui, struct action_spec *spec, const struct command 
 static void start_named(struct ui *ui, const char *name, const char *const words[], int count)
 {
     struct action_spec spec;
-    if (parse(ui, &spec, command_named(ui->grammar, name), words, count)) {
+    if (parse(ui, &spec, command_named(ui->grammar, name),
+              (struct action_arguments){words, .count = count})) {
         open_action(ui, &spec);
     }
 }
@@ -114,7 +115,8 @@ static void start_election(struct ui *ui, const struct object *o, bool is_forced
                        : o->kind == OBJECT_TOPIC
                            ? o->name
                            : arena_printf(&arena, "%s:%d", o->name, (int)o->number);
-    if (!parse(ui, &spec, command_named(ui->grammar, "partition elect"), &name, name != NULL)) {
+    if (!parse(ui, &spec, command_named(ui->grammar, "partition elect"),
+               (struct action_arguments){&name, name != NULL, .copy.skips_handover = is_forced})) {
         return;
     }
     if (o->name == NULL) {
@@ -122,7 +124,6 @@ static void start_election(struct ui *ui, const struct object *o, bool is_forced
     } else if (o->kind == OBJECT_BROKER) {
         spec.broker = (int32_t)o->number;
     }
-    spec.copy.skips_handover = is_forced;
     open_action(ui, &spec);
 }
 
@@ -185,9 +186,10 @@ static bool names_marked_rows(const struct ui *ui, const struct command *c,
 }
 
 /* A command that omits its partition, broker or group applies to the selected one. */
-static void start_command(struct ui *ui, const struct command *c, const char *const words[],
-                          int count, bool is_forced)
+static void start_command(struct ui *ui, const struct command *c, struct action_arguments arguments)
 {
+    const char *const *words = arguments.words;
+    int count = arguments.count;
     const char *named[COMMANDS_MAX_WORDS + 1];
     LOCAL_ARENA(arena);
     struct action_spec spec;
@@ -212,10 +214,10 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
         words = named;
         count++;
     }
-    if (!parse(ui, &spec, c, words, count)) {
+    if (!parse(ui, &spec, c,
+               (struct action_arguments){words, count, arguments.options, arguments.copy})) {
         return;
     }
-    spec.copy.skips_handover = is_forced;
     bool is_bulk = names_marked_rows(ui, c, &spec);
     if (is_bulk && marked_count(ui) > MARKED_MAX_OBJECTS) {
         UI_WARN(ui, "%s takes at most %d rows; mark fewer", c->name, MARKED_MAX_OBJECTS);
@@ -228,9 +230,11 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     open_action(ui, &spec);
 }
 
-void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
-                               int count, bool is_forced)
+void action_dialog_run_command(struct ui *ui, const struct command *c,
+                               struct action_arguments arguments)
 {
+    const char *const *words = arguments.words;
+    int count = arguments.count;
     if (strcmp(c->name, "change continue") == 0 && action_is_running(&ui->action) &&
         (count == 0 || strcmp(words[0], ui->action.entry_id) == 0)) {
         ui->panel.hidden = false;
@@ -238,9 +242,9 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
         UI_INFORM(ui, "the cluster has not responded yet");
     } else if (takes(c, "[TOPIC[-PARTITION]]") && count == 0 && marked_count(ui) > 0) {
         struct object marked = object_selected(ui_view(ui), OBJECT_OF_ROW);
-        start_election(ui, &marked, is_forced);
+        start_election(ui, &marked, arguments.copy.skips_handover);
     } else {
-        start_command(ui, c, words, count, is_forced);
+        start_command(ui, c, arguments);
     }
 }
 

@@ -131,7 +131,7 @@ static bool run_call(struct ui *ui, const struct command_call *call, const char 
     }
     if (c->prompt != NULL) {
         /* The function checks its own arguments, because some may contain spaces. */
-        if (c->synopsis[0] == '\0' && c->options == NULL &&
+        if (c->synopsis[0] == '\0' && c->options == NULL && c->parameters == NULL &&
             !command_check_count(c, call->count, why)) {
             return false;
         }
@@ -151,7 +151,7 @@ static bool run_call(struct ui *ui, const struct command_call *call, const char 
             return true;
         }
     }
-    action_dialog_run_command(ui, c, call->words, call->count, false);
+    action_dialog_run_command(ui, c, (struct action_arguments){call->words, .count = call->count});
     return true;
 }
 

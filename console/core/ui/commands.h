@@ -13,8 +13,8 @@ const char *action_dialog_find_obstacle(const struct ui *ui);
 void action_dialog_elect(struct ui *ui, const struct object *o);
 /* Starts the admin action for a command typed at the prompt. If the command omits its partition or
  * group, the selected one is used. */
-void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
-                               int count, bool is_forced);
+void action_dialog_run_command(struct ui *ui, const struct command *c,
+                               struct action_arguments arguments);
 /* The prompt's `change list`, `change describe` and `change forget`. */
 void action_dialog_list_changes(struct ui *ui, const struct command_call *call);
 void action_dialog_describe_change(struct ui *ui, const struct command_call *call);

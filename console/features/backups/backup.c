@@ -19,6 +19,7 @@
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/backups/backup_groups.h"
+#include "console/features/backups/backup_options.h"
 #include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
 #include "console/features/backups/restore_cluster.h"
@@ -26,9 +27,47 @@
 #include "console/features/settings/config_list.h"
 
 struct backup_spec {
+    struct restore_options options;
     struct catalog catalog;
     struct config_list configs;
 };
+
+static const char *parse_on_gap(void *member, const char *value)
+{
+    bool is_after = strcmp(value, "keep-after") == 0;
+    *(enum restore_gap_policy *)member =
+        is_after ? RESTORE_GAP_KEEP_AFTER : RESTORE_GAP_KEEP_BEFORE;
+    return is_after || strcmp(value, "keep-before") == 0 ? nullptr : "keep-before or keep-after";
+}
+
+static const struct parameter restore_parameters[] = {
+    {OPTION_SOURCE, STORED_IN(struct backup_spec, options.key_prefix)},
+    {OPTION_SOURCE_CLUSTER, STORED_IN(struct backup_spec, options.cluster_id)},
+    {OPTION_VERIFY, STORED_IN(struct backup_spec, options.verifies)},
+    {OPTION_AT, STORED_IN(struct backup_spec, options.at_ms)},
+    {OPTION_AS, STORED_IN(struct backup_spec, options.new_name)},
+    {"on-gap", 0, "keep-before|keep-after",
+     "if a partition's backup has gaps, restore the records before the first or after the last",
+     STORED_IN(struct backup_spec, options.on_gap), .parse = parse_on_gap},
+    {"acls", 0, nullptr, "first create all missing blocks and ACLs",
+     STORED_IN(struct backup_spec, options.with_acls)},
+    {"quotas", 0, nullptr, "first create all missing quotas",
+     STORED_IN(struct backup_spec, options.with_quotas)},
+    {"defaults", 0, nullptr, "first set all missing cluster-wide defaults",
+     STORED_IN(struct backup_spec, options.with_defaults)},
+    {"policies", 0, nullptr, "afterwards create all missing rules of policies",
+     STORED_IN(struct backup_spec, options.with_policies)},
+    {OPTION_ALLOW_EXPIRY, STORED_IN(struct backup_spec, options.allows_expiry)},
+    {"borrow", 0, nullptr, "let tiered topics read the source's objects without copying them",
+     STORED_IN(struct backup_spec, options.borrows)},
+    {OPTION_NO_GROUPS, STORED_IN(struct backup_spec, options.skips_groups)},
+    {.name = nullptr},
+};
+
+static const struct restore_options *options_of(const struct action_spec *spec)
+{
+    return &((const struct backup_spec *)spec->data)->options;
+}
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
@@ -49,8 +88,8 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     scope->parts |= 1u << MODEL_RESTORES |
                     (unsigned)(spec->ops == &action_backup_restore) << MODEL_ACLS |
-                    (unsigned)spec->restore.with_policies << MODEL_POLICIES |
-                    (unsigned)spec->restore.with_quotas << MODEL_QUOTAS;
+                    (unsigned)options_of(spec)->with_policies << MODEL_POLICIES |
+                    (unsigned)options_of(spec)->with_quotas << MODEL_QUOTAS;
 }
 
 static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
@@ -104,7 +143,7 @@ static void query_catalog(struct action_query *q, const struct action_spec *spec
         return;
     }
     c->arena = &q->action->spec.arena;
-    c->options = spec->restore;
+    c->options = s->options;
     c->previews_restore = true;
     ITEMS_NEW(c->arena, c->request.configs, s->configs.count);
     for (int i = 0; i < s->configs.count; i++) {
@@ -428,7 +467,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
             text_add(now, "topic %s is not restored yet", TEXT_SAFE(row->detail));
             return true;
         }
-        if (r != NULL && r->has_omission && a->spec.restore.on_gap != RESTORE_GAP_FAIL &&
+        if (r != NULL && r->has_omission && options_of(&a->spec)->on_gap != RESTORE_GAP_FAIL &&
             now[0] == '\0') {
             text_add(now, "--on-gap has left out records; ");
         }
@@ -480,6 +519,7 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
 const struct action_ops action_backup_restore = {
     FOLLOWED,
     .name = "backup-restore",
+    .parameters = restore_parameters,
     .reads.needs.parts = 1u << MODEL_LOG_DIRS,
     .reads.query = query_catalog,
     .reads.store = true,

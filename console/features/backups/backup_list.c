@@ -110,7 +110,8 @@ int backup_list_run(const struct options *o)
 {
     struct backup_listing l = {0};
     struct catalog *c = &l.catalog;
-    *c = (struct catalog){&l.arena, o->restore, .patterns = o->words, o->word_count};
+    *c = (struct catalog){&l.arena, *(const struct restore_options *)o->own, .patterns = o->words,
+                          o->word_count};
     if ((c->options.verifies || c->options.lists_points) && c->pattern_count == 0) {
         static const char *const everything = "*";
         c->patterns = &everything;

@@ -12,6 +12,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/record_loss.h"
+#include "console/features/backups/backup_options.h"
 #include "console/features/backups/kinds.h"
 
 struct purge_query {
@@ -20,14 +21,26 @@ struct purge_query {
     const char *topic_id;
 };
 
-struct purge_progress {
+struct purge {
+    int64_t before_ms;       /* Unix time, or 0 for all restore points. */
     int64_t metadata_offset; /* From the response to the real request. */
     bool is_forked;
 };
 
+static const struct parameter parameters[] = {
+    {"before", 0, "TIME", "erase only the restore points before this time: " TIME_FORMAT_USAGE,
+     STORED_IN(struct purge, before_ms), .parse = backup_options_parse_time, .position = 600},
+    {.name = nullptr},
+};
+
+static const struct purge *purge_of(const struct action_spec *spec)
+{
+    return spec->data;
+}
+
 static int64_t purge_before_ms(const struct action_spec *spec)
 {
-    return spec->restore.before_ms > 0 ? spec->restore.before_ms : INT64_MAX;
+    return purge_of(spec)->before_ms > 0 ? purge_of(spec)->before_ms : INT64_MAX;
 }
 
 static void read_points(struct action_query *q, const struct admin_result *result, void *item)
@@ -144,8 +157,8 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
         row->data = arena_strdup(&plan->arena, points);
     }
     PLAN_DETAIL(plan, "before", "%s",
-                spec->restore.before_ms > 0
-                    ? time_format_local(spec->restore.before_ms, TEXT_BUFFER)
+                purge_of(spec)->before_ms > 0
+                    ? time_format_local(purge_of(spec)->before_ms, TEXT_BUFFER)
                     : "now");
     PLAN_DETAIL(plan, "keeps", "the newest point, with every segment that the log still uses");
     if (p->response->borrowers.size > 0) {
@@ -173,8 +186,8 @@ static void format_purged(const struct action_row *row, char out[TEXT_MAX])
 static void read_purge(struct admin_request *r, const struct admin_result *result)
 {
     const struct purge_backup_response *response = result->response;
-    ((struct purge_progress *)r->data)->metadata_offset = response->metadata_offset;
-    ((struct purge_progress *)r->data)->is_forked = response->is_forked;
+    ((struct purge *)r->data)->metadata_offset = response->metadata_offset;
+    ((struct purge *)r->data)->is_forked = response->is_forked;
     for (int i = 0; i < r->plan->row_count; i++) {
         admin_request_add_row_result(r, i, result->code, result->message);
     }
@@ -194,7 +207,7 @@ static void send_purge(struct admin_request *r, const struct action *a)
 static bool has_applied_purge(const struct action *a, int index)
 {
     const struct catalog_topic *t = a->spec.queried != NULL ? purged_topic(a->spec.queried) : NULL;
-    int64_t offset = ((const struct purge_progress *)a->spec.data)->metadata_offset;
+    int64_t offset = ((const struct purge *)a->spec.data)->metadata_offset;
     return t != NULL && offset > 0 && index < t->partitions.count &&
            t->partitions.items[index].is.metadata_offset >= offset;
 }
@@ -225,7 +238,7 @@ static bool verify_points(const struct action *a, UNUSED const struct model *m, 
     bool is_applied = FIND_INDEX(i, a->plan.row_count, !has_applied_purge(a, i)) < 0;
     text_add(now, "%s",
              is_applied ? "given up; the brokers delete their segments" : "not all given up yet");
-    if (((const struct purge_progress *)a->spec.data)->is_forked) {
+    if (((const struct purge *)a->spec.data)->is_forked) {
         text_add(now, ". The points and segments from before the fork are not erased");
     }
     return is_applied;
@@ -233,8 +246,9 @@ static bool verify_points(const struct action *a, UNUSED const struct model *m, 
 
 const struct action_ops action_backup_purge = {
     .name = "backup-purge",
-    .data_size = sizeof(struct purge_progress),
+    .data_size = sizeof(struct purge),
     .arguments = {action_spec_set_topic},
+    .parameters = parameters,
     .reads.query = query_points,
     .reads.store = true,
     .plan = plan_purge,

@@ -1,13 +1,25 @@
 #include "console/core/feature.h"
+#include "console/core/poller/restore_api.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/backup_effects.h"
 #include "console/features/backups/backup_list.h"
+#include "console/features/backups/backup_options.h"
 #include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
 
 static const struct command_noun nouns[] = {
     {"backup", "restoring topics", .position = 140},
+    {.name = nullptr},
+};
+
+static const struct parameter list_parameters[] = {
+    {OPTION_SOURCE, STORED_IN(struct restore_options, key_prefix)},
+    {OPTION_SOURCE_CLUSTER, STORED_IN(struct restore_options, cluster_id)},
+    {OPTION_VERIFY, STORED_IN(struct restore_options, verifies)},
+    {OPTION_AT, STORED_IN(struct restore_options, at_ms)},
+    {"points", 0, nullptr, "list each restore point",
+     STORED_IN(struct restore_options, lists_points)},
     {.name = nullptr},
 };
 
@@ -23,21 +35,17 @@ static const struct command commands[] = {
     {"backup list", "[NAME]...",
      "list the topics of a backup with their restore points, or the partitions of some; exits "
      "with 1 if it has a problem",
-     .run = backup_list_run, .options = "source source-cluster verify at points filter",
-     .formats = "csv", .example = "'*' --source cluster-1/"},
+     .run = backup_list_run, .parameters = list_parameters, .options = "filter", .formats = "csv",
+     .example = "'*' --source cluster-1/"},
     {"backup restore", "NAME... [KEY=VALUE]...",
      "create topics from a backup. NAME may be a topic id or a pattern such as '*', and KEY=VALUE "
      "replaces a setting",
-     .action = &action_backup_restore,
-     .options =
-         "source source-cluster verify at as on-gap acls quotas defaults policies allow-expiry "
-         "borrow no-groups no-wait",
+     .action = &action_backup_restore, .options = "no-wait",
      .confirm = "cluster with --defaults or a lock-out, or access if principals gain any",
      .example = "orders --source cluster-1/ --dry-run"},
     {"backup purge", "TOPIC",
      "erase a topic's earlier restore points, and with them its deleted records",
-     .action = &action_backup_purge, .options = "before", .confirm = "TOPIC",
-     .example = "orders --before 2d --dry-run"},
+     .action = &action_backup_purge, .confirm = "TOPIC", .example = "orders --before 2d --dry-run"},
     {"backup claim", "", "make this cluster the owner of its key prefix in the object store",
      .action = &action_backup_claim, .confirm = "cluster", .example = "--confirm cluster"},
     {"backup claim --borrowed", "TOPIC",

@@ -46,9 +46,10 @@ static int print_listing(const struct bundle_part *part, const struct options *o
     while (line != NULL) {
         argv[argc++] = strsep(&line, " ");
     }
+    LOCAL_ARENA(arena);
     struct options listing;
     struct err_text text;
-    if (o->parse(argc, argv, &listing, &text) != ERR_NONE) {
+    if (options_parse(argc, argv, &arena, &listing, &text) != ERR_NONE) {
         PRINT_ERROR("%s", text.text);
         return INCOMPLETE;
     }
@@ -61,7 +62,7 @@ static int print_listing(const struct bundle_part *part, const struct options *o
     listing.target.settings = NULL; /* This omits Kafka Connect, whose errors can quote records. */
     int status =
         listing.command->run != NULL ? listing.command->run(&listing) : print_view_run(&listing);
-    return listing.check && status < CHECK_UNKNOWN ? 0 : status;
+    return options_is_check(&listing) && status < CHECK_UNKNOWN ? 0 : status;
 }
 
 static int print_unsupported(UNUSED const struct bundle_part *part, UNUSED const struct options *o)

@@ -6,8 +6,6 @@
 #include "console/features/changes/kinds.h"
 #include "console/features/restart/commands.h"
 
-#define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
-
 static const struct command_noun nouns[] = {
     {"change", "undo or continue changes", .position = 70},
     {.name = nullptr},
@@ -24,8 +22,9 @@ static const struct command commands[] = {
      "undo a change; exits with 1 if an object has changed again or cannot be restored",
      .action = &action_undo, .options = "save-plan", .example = "last"},
     {"change continue", "ID|last", "continue an interrupted change", .action = &action_resume,
-     .run = cluster_restart_resume, .prepare = cluster_restart_prepare,
-     .options = RESTART_OPTIONS " kafka-command", .example = "last"},
+     .run = cluster_restart_resume, .parameters = cluster_restart_resume_parameters,
+     .prepare = cluster_restart_prepare, .options = "dry-run confirm kafka-command",
+     .example = "last"},
     {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
      .run = change_commands_forget, .prompt = action_dialog_forget, .access = COMMAND_LOCAL,
      .example = "last"},

@@ -62,10 +62,16 @@ static const struct action_ops *const actions[] = {
     &action_connectors_restart, &action_connectors_state, nullptr,
 };
 
+static const struct parameter options[] = {
+    {"connect-url", 0, "URL", .setting = "connect.url", .is_general = true, .position = 80},
+    {.name = nullptr},
+};
+
 const struct feature feature_connect = {
     .name = "connect",
     .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+        &(const struct feature_grammar){
+            .nouns = nouns, .commands = commands, .aliases = aliases, .options = options},
     .actions = actions,
     .facts = &connect_facts,
     .polling = &connect_polling,

@@ -12,6 +12,12 @@ static const struct command_noun nouns[] = {
     {.name = nullptr},
 };
 
+static enum err prepare_reset(struct options *o, struct err_text *text)
+{
+    err_set(text, "%s: --format csv requires --dry-run", o->command->name);
+    return o->format == FORMAT_CSV && !o->dry_run ? ERR_INVALID : ERR_NONE;
+}
+
 static const struct command commands[] = {
     {"group list", "[TOPIC]", "list the groups with their lag", .view = &view_groups,
      .prepare = once_prepare_group_list, .options = "details",
@@ -35,8 +41,8 @@ static const struct command commands[] = {
      .action = &action_reset_matching, .file_action = &action_reset_file,
      .file_help = "FILE has the lines group,topic,partition,offset, and all its groups are reset",
      .file_synopsis = "@FILE", .options = COMMAND_SAVE_OPTIONS, .formats = "csv",
-     .prepare = options_require_dry_run_for_csv, .example = "billing 2h orders",
-     .common = "move a group's offsets", .position = 80},
+     .prepare = prepare_reset, .example = "billing 2h orders", .common = "move a group's offsets",
+     .position = 80},
     {"group reset --create-share", "NAME TO TOPIC[-PARTITION]",
      "create a share group that starts at TO, which is as in `group reset`",
      .action = &action_create_share_group, .example = "workers earliest jobs"},
@@ -44,7 +50,7 @@ static const struct command commands[] = {
      "get a group past a bad record: copy the records from its committed offset through OFFSET to "
      "a dead-letter topic, and commit the next offset when the group has no members. It waits for "
      "that for 2 minutes, or for --timeout",
-     .action = &action_group_skip, .prepare = options_merge_dead_letter, .options = "dead-letter",
+     .action = &action_group_skip, .prepare = group_skip_prepare,
      .confirm = "GROUP, or access if the copies have more readers",
      .example = "billing orders:2 798 --confirm billing"},
     {"group delete", "GROUP", "delete an empty group and its offsets",

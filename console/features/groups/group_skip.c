@@ -12,9 +12,11 @@
  */
 #include "console/base/advice.h"
 #include "console/base/config_value.h"
+#include "console/core/app/options.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/text/topic_access.h"
+#include "console/features/groups/commands.h"
 #include "console/features/groups/commit_when_empty.h"
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/dead_letters.h"
@@ -41,17 +43,35 @@ struct skip_plan {
     enum group_type_id type;
 };
 
+static const char *parse_offset(void *member, const char *word)
+{
+    int64_t offset = *(int64_t *)member = config_value_number(word);
+    return offset < 0 || offset == INT64_MAX ? "the offset of the record to skip" : NULL;
+}
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct skip, offset), .parse = parse_offset},
+    {PARAMETER_ARGUMENT, STORED_IN(struct skip, dead_letter_topic)},
+    {"dead-letter", 0, "TOPIC",
+     "the topic for the copies of skipped records, which is created if it is missing (default: the "
+     "source's name with .dlq)",
+     STORED_IN(struct skip, dead_letter_topic), .at_prompt = true, .position = 510},
+    {.name = nullptr},
+};
+
+enum err group_skip_prepare(struct options *o, struct err_text *text)
+{
+    const struct skip *given = o->own;
+    err_set(text, "the dead-letter topic is given twice; use either the argument or --dead-letter");
+    return given->dead_letter_topic != NULL && o->word_count > 3 ? ERR_INVALID : ERR_NONE;
+}
+
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct skip *skip = spec->data;
-    skip->offset = config_value_number(spec->args[0]);
-    if (skip->offset < 0 || skip->offset == INT64_MAX) {
-        return ERR_FAIL(text, ERR_INVALID, "%.200s: expected the offset of the record to skip",
-                        spec->args[0]);
+    if (skip->dead_letter_topic == NULL) {
+        skip->dead_letter_topic = arena_printf(&spec->arena, "%s.dlq", spec->topic);
     }
-    skip->dead_letter_topic = spec->arg_count > 1
-                                  ? arena_strdup(&spec->arena, spec->args[1])
-                                  : arena_printf(&spec->arena, "%s.dlq", spec->topic);
     size_t size = strlen(skip->dead_letter_topic);
     if (size == 0 || size >= ACTION_TOPIC_BYTES) {
         return ERR_FAIL(text, ERR_INVALID,
@@ -483,6 +503,7 @@ const struct action_ops action_group_skip = {
     .name = "group-skip",
     .data_size = sizeof(struct skip),
     .arguments = {action_spec_set_group, action_spec_set_partition},
+    .parameters = parameters,
     .parse = parse,
     .reads.needs.parts = 1u << MODEL_ACLS,
     .reads.poll_scope = poll_scope,

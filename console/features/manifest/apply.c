@@ -20,6 +20,7 @@
 #include "console/core/poller/responses/responses.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/text/security_syntax.h"
+#include "console/features/manifest/commands.h"
 
 enum { TOPICS_PER_QUERY = 500, TIMEOUT_PER_OBJECT_MS = 30, MAX_EXTRA_TIMEOUT_MS = 60000 };
 
@@ -28,28 +29,44 @@ static void extend_timeout(struct action_spec *spec, int64_t objects)
     spec->extra_timeout_ms = MIN(objects * TIMEOUT_PER_OBJECT_MS, MAX_EXTRA_TIMEOUT_MS);
 }
 
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct apply_spec, path)},
+    {"prune", 0, nullptr,
+     "also delete the topics, their settings, ACLs, quotas and policies that the file's sections "
+     "omit",
+     STORED_IN(struct apply_spec, prunes), .position = 520},
+    {OPTION_PREFIX, STORED_IN(struct apply_spec, prefix)},
+    {.name = nullptr},
+};
+
+enum err apply_prepare(struct options *o, struct err_text *text)
+{
+    const struct apply_spec *given = o->own;
+    err_set(text, "--prefix limits --prune, which is not given");
+    return given->prefix != NULL && !given->prunes ? ERR_INVALID : ERR_NONE;
+}
+
 /* The arguments are FILE and, for pruning, a prefix; see options_merge_prune(). */
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct apply_spec *s = spec->data;
-    bool is_piped = strcmp(spec->args[0], "-") == 0 && !isatty(STDIN_FILENO);
-    if (!manifest_read(&s->wanted, &spec->arena, is_piped ? "/dev/stdin" : spec->args[0], text)) {
+    bool is_piped = strcmp(s->path, "-") == 0 && !isatty(STDIN_FILENO);
+    if (!manifest_read(&s->wanted, &spec->arena, is_piped ? "/dev/stdin" : s->path, text)) {
         return ERR_INVALID;
     }
     extend_timeout(spec, s->wanted.topic_count + s->wanted.entry_count);
-    if (spec->arg_count == 1) {
+    if (!s->prunes) {
         return ERR_NONE;
     }
-    s->prune_prefix =
-        spec->args[1][0] == '\0' ? s->wanted.prefix : arena_strdup(&spec->arena, spec->args[1]);
+    s->prune_prefix = text_or(s->prefix, s->wanted.prefix);
     if (s->wanted.incomplete_line != 0) {
         err_set(text,
                 "%s:%d: cannot prune with an incomplete export; add what it lacks and remove "
                 "the key `incomplete`",
-                spec->args[0], s->wanted.incomplete_line);
+                s->path, s->wanted.incomplete_line);
     } else if (!starts_with(s->prune_prefix, s->wanted.prefix)) {
-        err_set(text, "--prefix %s: %s covers only the names that start with %s", spec->args[1],
-                spec->args[0], s->wanted.prefix);
+        err_set(text, "--prefix %s: %s covers only the names that start with %s", s->prefix,
+                s->path, s->wanted.prefix);
     } else {
         return ERR_NONE;
     }
@@ -322,6 +339,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 const struct action_ops action_apply = {
     .name = "apply",
     .data_size = sizeof(struct apply_spec),
+    .parameters = parameters,
     .parse = parse,
     .reads.poll_scope = poll_scope,
     .reads.query = query,

@@ -29,6 +29,9 @@ struct apply_queried {
 };
 
 struct apply_spec {
+    const char *path;
+    bool prunes;
+    const char *prefix; /* --prefix, or NULL. */
     /* An undo wants the recorded old values. A `line` is then an index of spec->entry->rows. */
     struct manifest wanted;
     const char *prune_prefix; /* NULL unless pruning. */

@@ -108,7 +108,7 @@ static void note_foreign_principals(const struct model *m)
 
 static int print_manifest(struct exporter *x, const struct options *o)
 {
-    const char *prefix = text_or(o->prefix, "");
+    const char *prefix = text_or(export_options_of(o)->prefix, "");
     const struct model *m = model_ref(x->session.model);
     if (!exports(x, MANIFEST_TOPICS)) {
         x->gap = NULL;
@@ -149,7 +149,7 @@ int cluster_export_run(const struct options *o)
     struct exporter x = {.timeout_ms = o->timeout_ms};
     struct session *s = &x.session;
     struct err_text why;
-    if (!export_parse_sections(o->sections, &x.sections, &why)) {
+    if (!export_parse_sections(export_options_of(o)->sections, &x.sections, &why)) {
         PRINT_ERROR("%s", TEXT_SAFE(why.text));
         return RUN_ACTION_USAGE;
     }

@@ -4,17 +4,24 @@
 #include "console/features/manifest/apply.h"
 #include "console/features/manifest/commands.h"
 
+static const struct parameter export_parameters[] = {
+    {OPTION_PREFIX, STORED_IN(struct export_options, prefix)},
+    {"only", 0, "SECTION[,...]", "export only these of defaults, topics, acls, quotas and policies",
+     STORED_IN(struct export_options, sections)},
+    {.name = nullptr},
+};
+
 static const struct command commands[] = {
     {"cluster export", "",
      "print the topics, their settings, ACLs, quotas and policies as YAML; exits with 3 if "
      "something "
      "could not be read",
-     .run = cluster_export_run, .options = "prefix only", .example = "--prefix shop.",
+     .run = cluster_export_run, .parameters = export_parameters, .example = "--prefix shop.",
      .position = 210},
     {"cluster apply", "FILE",
      "make the cluster match a file in the format of cluster export; --dry-run exits with 0 (no "
      "difference) or 4 (drift)",
-     .action = &action_apply, .prepare = options_merge_prune, .options = "prune prefix throttle",
+     .action = &action_apply, .prepare = apply_prepare, .options = "throttle",
      .confirm = "cluster for destructive changes", .example = "topics.yaml --dry-run"},
     {.name = nullptr},
 };

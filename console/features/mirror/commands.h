@@ -1,9 +1,22 @@
-/* The functions that the rows of feature.c name, grouped by the file that defines them. */
+/* The options and the functions that the rows of feature.c name. */
 #pragma once
 
-#include "common/base/prelude.h"
+#include "console/core/app/options.h"
 
-struct options;
+/* Strings are NULL unless given. */
+struct mirror_command_options {
+    const char *source;
+    const char *source_config;
+    const char *excluded;
+    const char *replicas;
+    struct word_list configs;
+};
+
+static inline const struct mirror_command_options *
+mirror_command_options_of(const struct options *o)
+{
+    return o->own;
+}
 
 /* `mirror run` and `mirror promote`, which return an exit status of action_runner.h. */
 enum err mirror_command_prepare(struct options *o, struct err_text *text);

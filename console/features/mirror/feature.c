@@ -1,5 +1,6 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/text/shared_options.h"
 #include "console/core/views/view.h"
 #include "console/features/mirror/commands.h"
 #include "console/features/mirror/facts.h"
@@ -10,20 +11,42 @@ static const struct command_noun nouns[] = {
     {.name = nullptr},
 };
 
+#define OPTION_SOURCE_CONFIG                                                                       \
+    "source-config", 0, "FILE", "Kafka client properties for the source, such as its login",       \
+        .position = 1090
+#define OPTION_EXCLUDE                                                                             \
+    "exclude", 0, "TOPIC,...", "leave these topics out; each may be a pattern", .position = 1100
+
+static const struct parameter run_parameters[] = {
+    {OPTION_SOURCE, STORED_IN(struct mirror_command_options, source)},
+    {OPTION_SOURCE_CONFIG, STORED_IN(struct mirror_command_options, source_config)},
+    {OPTION_EXCLUDE, STORED_IN(struct mirror_command_options, excluded)},
+    {OPTION_REPLICATION_FACTOR, STORED_IN(struct mirror_command_options, replicas)},
+    {OPTION_CONFIG, STORED_IN(struct mirror_command_options, configs)},
+    {.name = nullptr},
+};
+
+static const struct parameter promote_parameters[] = {
+    {OPTION_SOURCE, STORED_IN(struct mirror_command_options, source)},
+    {OPTION_SOURCE_CONFIG, STORED_IN(struct mirror_command_options, source_config)},
+    {OPTION_EXCLUDE, STORED_IN(struct mirror_command_options, excluded)},
+    {.name = nullptr},
+};
+
 static const struct command commands[] = {
     {"mirror list", "[PATTERN]", "list the mirror topics, with their source, state and lag",
      .view = &view_topics, .section = &section_mirrors},
     {"mirror run", "[TOPIC]...",
      "copy topics from any Kafka cluster to this one, with their offsets, settings and groups' "
      "offsets, and follow them until it is stopped. TOPIC may be a pattern; the default is all",
-     .run = mirror_run_run, .prepare = mirror_command_prepare, .access = COMMAND_WRITES,
-     .options = "source source-config exclude throttle replication-factor config dry-run confirm",
+     .run = mirror_run_run, .parameters = run_parameters, .prepare = mirror_command_prepare,
+     .access = COMMAND_WRITES, .options = "throttle dry-run confirm",
      .example = "--source old-kafka:9092 'shop.*'"},
     {"mirror promote", "TOPIC...",
      "switch to this cluster as planned: check that the source is no longer used, copy its last "
      "records and offsets, and make the mirror topics writable",
-     .run = mirror_promote_run, .prepare = mirror_command_prepare, .access = COMMAND_WRITES,
-     .options = "source source-config exclude dry-run confirm",
+     .run = mirror_promote_run, .parameters = promote_parameters, .prepare = mirror_command_prepare,
+     .access = COMMAND_WRITES, .options = "dry-run confirm",
      .confirm = "TOPIC, or cluster for several",
      .example = "--source old-kafka:9092 'shop.*' --dry-run"},
     {"mirror failover", "TOPIC...",

@@ -14,17 +14,18 @@ enum { WAIT_MS = 100, DEFAULT_FIRST_COPY_RATE = 100000000 };
 
 enum err mirror_command_prepare(struct options *o, struct err_text *text)
 {
+    const struct mirror_command_options *given = o->own;
     int64_t replicas = 1;
-    if (o->mirror.source == NULL) {
+    if (given->source == NULL) {
         return ERR_FAIL(text, ERR_INVALID,
                         "%s needs --source, with the address of the cluster to copy from or its "
                         "name in console.ini; -b or -c selects the destination",
                         o->command->name);
     }
-    if (o->new_topic.replicas != NULL &&
-        (!str_parse_unsigned(o->new_topic.replicas, INT16_MAX, &replicas) || replicas == 0)) {
+    if (given->replicas != NULL &&
+        (!str_parse_unsigned(given->replicas, INT16_MAX, &replicas) || replicas == 0)) {
         return ERR_FAIL(text, ERR_INVALID, "--replication-factor %.40s: expected a number above 0",
-                        o->new_topic.replicas);
+                        given->replicas);
     }
     return ERR_NONE;
 }
@@ -32,12 +33,13 @@ enum err mirror_command_prepare(struct options *o, struct err_text *text)
 static enum err load_source(struct mirror_command *c, struct err_text *text)
 {
     const struct options *o = c->options;
-    bool is_address = strchr(o->mirror.source, ':') != NULL;
-    c->source = (struct target){.bootstrap = is_address ? o->mirror.source : NULL,
-                                .context = is_address ? NULL : o->mirror.source};
-    if (o->mirror.source_config != NULL) {
-        c->source.set[c->source.set_count++] =
-            (struct target_option){"source-config", "command.config", o->mirror.source_config};
+    bool is_address = strchr(mirror_command_options_of(o)->source, ':') != NULL;
+    c->source =
+        (struct target){.bootstrap = is_address ? mirror_command_options_of(o)->source : NULL,
+                        .context = is_address ? NULL : mirror_command_options_of(o)->source};
+    if (mirror_command_options_of(o)->source_config != NULL) {
+        c->source.set[c->source.set_count++] = (struct target_option){
+            "source-config", "command.config", mirror_command_options_of(o)->source_config};
     }
     enum err error = context_apply(&c->source, &c->source_context, text);
     if (error == ERR_NONE) {
@@ -54,8 +56,9 @@ static enum err parse_overrides(struct mirror_command *c, struct mirror_settings
                                 struct err_text *text)
 {
     struct config_list list;
-    RETURN_IF_ERROR(config_list_parse(&list, &c->arena, c->options->new_topic.configs,
-                                      c->options->new_topic.config_count, false, text));
+    RETURN_IF_ERROR(
+        config_list_parse(&list, &c->arena, mirror_command_options_of(c->options)->configs.items,
+                          mirror_command_options_of(c->options)->configs.count, false, text));
     FOR_EACH_ITEM(change, list) {
         if (strcmp(change->key, MIRROR_SOURCE_SETTING) == 0) {
             return ERR_FAIL(text, ERR_INVALID, "--config: the mirror sets %s itself", change->key);
@@ -106,8 +109,9 @@ int mirror_command_open(struct mirror_command *c, const struct options *o, bool 
         .destination = &o->target,
         .patterns = o->words,
         .pattern_count = o->word_count,
-        .excluded = o->mirror.excluded,
-        .replication_factor = (int16_t)strtol(text_or(o->new_topic.replicas, "-1"), NULL, 10),
+        .excluded = mirror_command_options_of(o)->excluded,
+        .replication_factor =
+            (int16_t)strtol(text_or(mirror_command_options_of(o)->replicas, "-1"), NULL, 10),
         .first_copy_rate = o->copy.rate > 0 ? o->copy.rate : DEFAULT_FIRST_COPY_RATE,
         .is_for_promotion = is_for_promotion,
         .is_preview = o->dry_run,

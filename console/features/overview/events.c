@@ -6,6 +6,7 @@
 #include "console/core/term/column.h"
 #include "console/core/text/timeline_text.h"
 #include "console/core/views/view.h"
+#include "console/features/overview/commands.h"
 
 static void time_value(const struct row *row, struct cell *c)
 {
@@ -278,3 +279,30 @@ const struct view_ops view_incident = {
     .has_problem = line_has_problem,
     .head = add_incident_head,
 };
+
+bool events_select(const struct options *o, int64_t now_ms, struct view_target *to,
+                   struct err_text *text)
+{
+    const struct event_options *given = o->own;
+    if ((given->from != NULL && !time_parse(given->from, now_ms, &to->events.from_ms)) ||
+        (given->to != NULL && !time_parse(given->to, now_ms, &to->events.to_ms))) {
+        return ERR_FAIL(text, false, "--from and --to expect a time: " TIME_FORMAT_USAGE);
+    }
+    if (given->to != NULL && to->events.to_ms <= to->events.from_ms) {
+        return ERR_FAIL(text, false, "--to must be later than --from");
+    }
+    if ((given->topic != NULL) + (given->group != NULL) + (given->broker != NULL) > 1) {
+        return ERR_FAIL(text, false, "use only one of --broker, --topic and --group");
+    }
+    if (given->user != NULL &&
+        (given->user[0] == '\0' || strlen(given->user) > TIMELINE_USER_MAX_BYTES ||
+         strchr(given->user, '\n') != NULL)) {
+        return ERR_FAIL(text, false, "--user expects a name of 1 to %d bytes, or *",
+                        TIMELINE_USER_MAX_BYTES);
+    }
+    to->events.user = given->user;
+    to->topic = given->topic;
+    to->partition = ANY_PARTITION;
+    to->group = given->group;
+    return given->broker == NULL || command_parse_broker(given->broker, &to->broker, text);
+}

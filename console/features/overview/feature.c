@@ -1,6 +1,7 @@
 #include "console/core/app/commands.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/text/shared_options.h"
 #include "console/core/views/view.h"
 #include "console/features/overview/commands.h"
 
@@ -9,17 +10,53 @@ static const struct command_noun nouns[] = {
     {.name = nullptr},
 };
 
+#define OPTION_WAIT                                                                                \
+    "wait", 0, nullptr, "first wait until the check passes or --timeout expires", .position = 180
+
+static const struct parameter cluster_check_parameters[] = {
+    {OPTION_WAIT, STORED_IN(struct check_options, waits)},
+    {"applications", 0, nullptr, "also exit with 1 if a group that is not muted has a problem",
+     STORED_IN(struct check_options, counts_applications)},
+    {.name = nullptr},
+};
+
+static const struct parameter broker_check_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct check_options, broker), .parse = parameter_parse_broker},
+    {OPTION_WAIT, STORED_IN(struct check_options, waits)},
+    {.name = nullptr},
+};
+
+static const struct parameter group_check_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct check_options, group)},
+    {OPTION_WAIT, STORED_IN(struct check_options, waits)},
+    {.name = nullptr},
+};
+
+static const struct parameter event_parameters[] = {
+    {OPTION_BROKERS, STORED_IN(struct event_options, broker)},
+    {"topic", 0, "TOPIC", "list only the events of this topic",
+     STORED_IN(struct event_options, topic), .at_prompt = true},
+    {"group", 0, "GROUP", "list only the events of this group",
+     STORED_IN(struct event_options, group), .at_prompt = true},
+    {"user", 0, "USER",
+     "list the logins, denials, reads, writes and changes of this user, or with * of all users",
+     STORED_IN(struct event_options, user), .at_prompt = true},
+    {OPTION_FROM, STORED_IN(struct event_options, from)},
+    {OPTION_TO, STORED_IN(struct event_options, to)},
+    {.name = nullptr},
+};
+
 static const struct command commands[] = {
     {"cluster check", "",
      "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
-     .run = health_check_run, .prepare = health_check_prepare_cluster, .is_check = true,
-     .options = "wait applications", .example = "--wait --timeout 5m",
+     .run = health_check_run, .parameters = cluster_check_parameters,
+     .prepare = health_check_prepare_cluster, .is_check = true, .example = "--wait --timeout 5m",
      .common = "print the cluster's health, and the causes of its problems", .position = 10},
     {"cluster describe", "", "show the cluster's health and totals", .view = &view_overview,
      .position = 30},
     {"cluster describe --events", "", "list what the nodes have recorded, grouped into incidents",
-     .view = &view_events, .prompt = prompt_options_events,
-     .options = "filter from to broker topic group user", .example = "--from 12h", .position = 50},
+     .view = &view_events, .parameters = event_parameters, .limit_view = events_select,
+     .prompt = prompt_options_events, .options = "filter", .example = "--from 12h", .position = 50},
     {"cluster describe --id", "", "print only the cluster's id",
      .run = metadata_listings_cluster_id, .position = 100},
 
@@ -28,15 +65,15 @@ static const struct command commands[] = {
 
     {"group check", "GROUP",
      "test whether a group is keeping up; exits with 0 (yes), 1 (no) or 3 (unknown)",
-     .run = health_check_run, .prepare = health_check_prepare_group, .is_check = true,
-     .options = "wait", .example = "billing", .position = 70},
+     .run = health_check_run, .parameters = group_check_parameters,
+     .prepare = health_check_prepare_group, .is_check = true, .example = "billing", .position = 70},
 
     {"broker list --apis", "", "list the versions of the APIs that each broker supports",
      .run = metadata_listings_apis, .options = "filter", .formats = "csv", .position = 30},
     {"broker check", "BROKER",
      "test whether a broker is safe to restart; exits with 0 (yes), 2 (no) or 3 (unknown)",
-     .run = health_check_run, .prepare = health_check_prepare_broker, .is_check = true,
-     .options = "wait", .example = "2 --wait --timeout 5m", .position = 80},
+     .run = health_check_run, .parameters = broker_check_parameters, .is_check = true,
+     .example = "2 --wait --timeout 5m", .position = 80},
     {.name = nullptr},
 };
 

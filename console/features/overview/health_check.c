@@ -167,7 +167,7 @@ static bool lacks_evidence(const struct options *o, const struct model *m)
     return links_any_undecided(m) ||
            ARRAY_ANY(b, m->brokers, m->broker_count,
                      broker_pauses_need_samples(m, b) &&
-                         !(o->wait_healthy && broker_pauses_of(b)->is_self_reported));
+                         !(check_options_of(o)->waits && broker_pauses_of(b)->is_self_reported));
 }
 
 /* Adds the groups' symptoms to the cluster's summary. They change the result only on request. */
@@ -176,7 +176,7 @@ static enum model_health check_applications(const struct options *o, const struc
 {
     const char *symptoms = model_describe_symptoms(m, TEXT_BUFFER);
     text_add(summary, "%s%s", symptoms[0] != '\0' ? "; " : "", symptoms);
-    if (!o->counts_applications || health > MODEL_HEALTH_OK) {
+    if (!check_options_of(o)->counts_applications || health > MODEL_HEALTH_OK) {
         return health;
     }
     if (ARRAY_ANY(g, m->groups, m->group_count,
@@ -201,19 +201,20 @@ static enum model_health check_applications(const struct options *o, const struc
 static enum model_health check(const struct options *o, const struct model *m,
                                char summary[TEXT_MAX])
 {
+    const struct check_options *given = o->own;
     summary[0] = '\0';
-    if (o->check_broker != MODEL_NO_BROKER) {
-        return check_broker(m, o->check_broker, summary);
+    if (given->broker != MODEL_NO_BROKER) {
+        return check_broker(m, given->broker, summary);
     }
-    if (o->check_group != NULL) {
-        const struct model_group *g = model_find_group(m, o->check_group);
-        enum model_health health = check_group(m, o->check_group, summary);
+    if (given->group != NULL) {
+        const struct model_group *g = model_find_group(m, given->group);
+        enum model_health health = check_group(m, given->group, summary);
         text_add(summary, "%s",
                  g != NULL && g->offsets_unconfirmed ? "; its offsets are unconfirmed" : "");
         return health;
     }
     text_add(summary, "cluster %s", text_or(m->cluster_id, glyph(GLYPH_MISSING)));
-    if (!o->wait_healthy) {
+    if (!given->waits) {
         return check_applications(o, m, confirm_health(o, m, model_evaluate_health(m), summary),
                                   summary);
     }
@@ -256,16 +257,19 @@ static int64_t link_wait_ms(const struct options *o, const struct model *m,
                             enum model_health health)
 {
     enum { FENCED_WAIT_MS = 5000 };
-    if (health == MODEL_HEALTH_OK && awaits_fenced_broker(m, o->check_broker)) {
+    if (health == MODEL_HEALTH_OK && awaits_fenced_broker(m, check_options_of(o)->broker)) {
         return MIN(o->timeout_ms, FENCED_WAIT_MS);
     }
-    return o->check_group == NULL && health == MODEL_HEALTH_UNKNOWN ? once_quorum_wait_ms(o, m) : 0;
+    return check_options_of(o)->group == NULL && health == MODEL_HEALTH_UNKNOWN
+               ? once_quorum_wait_ms(o, m)
+               : 0;
 }
 
 static int64_t broker_sampling_ms(const struct options *o, const struct model *m,
                                   enum model_health health, bool of_cluster)
 {
-    int64_t broker_ms = of_cluster ? once_broker_sampling_ms(o, m) : link_wait_ms(o, m, health);
+    int64_t broker_ms = of_cluster ? once_broker_sampling_ms(o, m, !check_options_of(o)->waits)
+                                   : link_wait_ms(o, m, health);
     if (of_cluster && health == MODEL_HEALTH_OK && lacks_evidence(o, m)) {
         broker_ms = o->sample_ms;
     }
@@ -282,9 +286,10 @@ static int64_t broker_sampling_ms(const struct options *o, const struct model *m
  * makes one only if --sample asks for it. */
 static bool may_hide_crash_loop(const struct options *o, const struct model *m)
 {
+    const struct check_options *given = o->own;
     FOR_EACH(g, m->groups, o->has_default_sample ? 0 : m->group_count) {
-        bool counts = o->check_group != NULL ? str_equal(g->group, o->check_group)
-                                             : o->counts_applications && !g->muted;
+        bool counts = given->group != NULL ? str_equal(g->group, given->group)
+                                           : given->counts_applications && !g->muted;
         if (counts && !group_activity_of(g)->is_reported && g->progress == MODEL_STOPPED) {
             return true;
         }
@@ -294,11 +299,12 @@ static bool may_hide_crash_loop(const struct options *o, const struct model *m)
 
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)
 {
+    const struct check_options *given = o->own;
     char summary[TEXT_MAX];
     enum model_health health = check(o, m, summary);
-    bool of_cluster = o->check_broker == MODEL_NO_BROKER && o->check_group == NULL;
+    bool of_cluster = given->broker == MODEL_NO_BROKER && given->group == NULL;
     int64_t broker_ms = broker_sampling_ms(o, m, health, of_cluster);
-    if (o->wait_healthy &&
+    if (given->waits &&
         !(of_cluster && health == MODEL_HEALTH_UNKNOWN && model_health_is_denied(m))) {
         bool awaits_voter = of_cluster && find_joining_controller(m) != MODEL_NO_BROKER;
         return health == MODEL_HEALTH_OK && !awaits_voter ? MIN(broker_ms, o->timeout_ms)
@@ -307,17 +313,16 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
     if (may_hide_crash_loop(o, m)) {
         return o->sample_ms;
     }
-    const struct model_group *g =
-        o->check_group == NULL ? NULL : model_find_group(m, o->check_group);
+    const struct model_group *g = given->group == NULL ? NULL : model_find_group(m, given->group);
     if (g != NULL && (may_have_unseen_consumer(g) ||
                       (health == MODEL_HEALTH_UNKNOWN && group_find_uncommitted(g) != NULL))) {
         return o->sample_ms;
     }
     /* Sampling the groups must not delay the report of an outage, unless they were asked for. */
-    int64_t sample_ms =
-        health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0 && !o->counts_applications
-            ? 0
-            : MAX(broker_ms, once_sampling_ms(o, m, o->check_group));
+    int64_t sample_ms = health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0 &&
+                                !given->counts_applications
+                            ? 0
+                            : MAX(broker_ms, once_sampling_ms(o, m, given->group));
     return health != MODEL_HEALTH_OK && sample_ms < RECHECK_MS ? RECHECK_MS : sample_ms;
 }
 
@@ -339,7 +344,7 @@ static void print_causes(const struct model *m, const struct target *t)
 static void add_stored_copy(const struct options *o, const struct model *m, char summary[TEXT_MAX])
 {
     enum { STORE_READ_MS = 3000 };
-    if (o->check_broker != MODEL_NO_BROKER || o->check_group != NULL ||
+    if (check_options_of(o)->broker != MODEL_NO_BROKER || check_options_of(o)->group != NULL ||
         model_count(m).offline <= 0) {
         return;
     }
@@ -371,7 +376,7 @@ static void add_stored_copy(const struct options *o, const struct model *m, char
 static void print_omitted_remedy(const struct options *o, const struct model *m,
                                  const char *summary)
 {
-    const struct model_group *g = model_find_group(m, o->check_group);
+    const struct model_group *g = model_find_group(m, check_options_of(o)->group);
     struct model_cause cause;
     if (g != NULL && model_explain_group(m, g, &cause) && strstr(summary, cause.remedy) == NULL) {
         print_advice(cause.remedy, &o->target, stdout);
@@ -380,31 +385,29 @@ static void print_omitted_remedy(const struct options *o, const struct model *m,
 
 enum err health_check_prepare_cluster(struct options *o, struct err_text *text)
 {
-    if (o->counts_applications && (o->wait_healthy || o->sample_ms == 0)) {
+    const struct check_options *given = o->own;
+    ((struct check_options *)o->own)->broker = MODEL_NO_BROKER;
+    if (given->counts_applications && (given->waits || o->sample_ms == 0)) {
         return ERR_FAIL(
             text, ERR_INVALID,
             "--applications must observe the groups, which %s prevents; remove one of the two",
-            o->wait_healthy ? "--wait" : "--sample 0");
+            given->waits ? "--wait" : "--sample 0");
     }
     return ERR_NONE;
-}
-
-enum err health_check_prepare_broker(struct options *o, struct err_text *text)
-{
-    return command_parse_broker(o->words[0], &o->check_broker, text) ? ERR_NONE : ERR_INVALID;
 }
 
 enum err health_check_prepare_group(struct options *o, UNUSED struct err_text *text)
 {
     /* The check must outlast the time after which any group is stalled by default. */
     enum { GROUP_SAMPLE_MS = GROUP_DEFAULT_STALL_MS + 5000 };
-    o->check_group = o->words[0];
+    ((struct check_options *)o->own)->broker = MODEL_NO_BROKER;
     o->sample_ms = o->sample_ms < 0 ? GROUP_SAMPLE_MS : o->sample_ms;
     return ERR_NONE;
 }
 
 int health_check_run(const struct options *o)
 {
+    const struct check_options *given = o->own;
     static const int statuses[] = {[MODEL_HEALTH_OK] = CHECK_OK,
                                    [MODEL_HEALTH_WARNING] = CHECK_WARNING,
                                    [MODEL_HEALTH_CRITICAL] = CHECK_CRITICAL,
@@ -412,26 +415,26 @@ int health_check_run(const struct options *o)
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
     char summary[TEXT_MAX];
-    bool of_broker = o->check_broker != MODEL_NO_BROKER;
-    struct poll_scope scope = {.everything = o->check_group == NULL,
+    bool of_broker = given->broker != MODEL_NO_BROKER;
+    struct poll_scope scope = {.everything = given->group == NULL,
                                .parts = MODEL_HEALTH_PARTS,
                                .restart_safety = of_broker};
     /* Even with --standard-apis, the marks of other restarts must be read where they are kept. */
     scope.parts |= (unsigned)of_broker << MODEL_HEALING;
     /* A rolling restart that replaces certificates must not wait for their warning to end. */
-    scope.ignore_certificates = o->wait_healthy;
-    scope.services = o->wait_healthy || of_broker ? NULL : o->target.settings;
-    if (o->wait_healthy && !of_broker && o->check_group == NULL) {
+    scope.ignore_certificates = given->waits;
+    scope.services = given->waits || of_broker ? NULL : o->target.settings;
+    if (given->waits && !of_broker && given->group == NULL) {
         scope.broker_settings = true;
         scope.parts |= 1u << MODEL_SETTINGS;
     }
-    if (o->check_group != NULL) {
-        poll_scope_add_group(&scope, o->check_group);
+    if (given->group != NULL) {
+        poll_scope_add_group(&scope, given->group);
     }
-    if (o->check_group != NULL || (!of_broker && !o->wait_healthy && o->sample_ms > 0)) {
+    if (given->group != NULL || (!of_broker && !given->waits && o->sample_ms > 0)) {
         scope.parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
     }
-    if (!of_broker && !o->wait_healthy && o->check_group == NULL && o->sample_ms > 0) {
+    if (!of_broker && !given->waits && given->group == NULL && o->sample_ms > 0) {
         scope.parts |= 1u << MODEL_OFFSETS; /* For the lag of in-sync followers. */
     }
     if (poll_snapshot_once(o, &scope, poll_duration_ms, &m, why) != 0) {
@@ -451,7 +454,7 @@ int health_check_run(const struct options *o)
     } else {
         printf("%-8s  ", model_health_name(health));
         print_advice(summary, &o->target, stdout);
-        if (o->check_group == NULL) {
+        if (given->group == NULL) {
             print_causes(m, &o->target);
         } else if (health == MODEL_HEALTH_WARNING) {
             print_omitted_remedy(o, m, summary);

@@ -1,4 +1,6 @@
 /* Evens out leaders or disk usage across the brokers. */
+#include "console/core/app/options.h"
+#include "console/features/partitions/commands.h"
 #include "console/features/partitions/kinds.h"
 #include "console/features/partitions/rebalance.h"
 
@@ -14,18 +16,43 @@ static bool plan_leaders(struct action_plan *plan, const struct action_spec *spe
     return true;
 }
 
-static enum err parse_measure(struct action_spec *spec, const char *word, struct err_text *text)
+struct leader_balance {
+    const char *measure; /* NULL for count. */
+};
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct leader_balance, measure)},
+    {"by", 0, "count|traffic",
+     "even out the number of leaders (the default), or their bytes per second, which are first "
+     "measured for 10 s",
+     STORED_IN(struct leader_balance, measure), .at_prompt = true, .position = 500},
+    {.name = nullptr},
+};
+
+enum err cluster_balance_prepare(struct options *o, struct err_text *text)
 {
-    if (str_equal(word, "traffic")) {
+    const struct leader_balance *given = o->own;
+    err_set(text, "the measure is given twice; use either the argument or --by");
+    return given->measure != NULL && o->word_count > 0 ? ERR_INVALID : ERR_NONE;
+}
+
+static enum err parse_measure(struct action_spec *spec, struct err_text *text)
+{
+    const char *measure = text_or(((const struct leader_balance *)spec->data)->measure, "count");
+    if (str_equal(measure, "traffic")) {
         action_spec_set_kind(spec, &action_balance_traffic);
-    } else if (!str_equal(word, "count")) {
-        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected count or traffic", word);
+    } else if (!str_equal(measure, "count")) {
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected count or traffic", measure);
     }
     return ERR_NONE;
 }
 
-const struct action_ops action_balance_leaders = {
-    .name = "balance-leaders", .arguments = {parse_measure}, .plan = plan_leaders, REBALANCE_OPS};
+const struct action_ops action_balance_leaders = {.name = "balance-leaders",
+                                                  .data_size = sizeof(struct leader_balance),
+                                                  .parameters = parameters,
+                                                  .parse = parse_measure,
+                                                  .plan = plan_leaders,
+                                                  REBALANCE_OPS};
 
 /* Returns true, and explains why in plan->notice, if a live broker has not reported its disk usage.
  * Balancing cannot proceed then, because that broker would appear to be empty. */

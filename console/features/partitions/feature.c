@@ -4,6 +4,7 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
+#include "console/features/partitions/commands.h"
 #include "console/features/partitions/kinds.h"
 
 static const struct command_noun nouns[] = {
@@ -16,8 +17,8 @@ static const struct command commands[] = {
      "show each leader's traffic, and the lag of each of its followers", .view = &view_leaders,
      .options = "filter", .position = 40},
     {"cluster balance-leaders", "[count|traffic]", "even out partition leaders across brokers",
-     .action = &action_balance_leaders, .prepare = options_merge_measure,
-     .options = COMMAND_SAVE_OPTIONS " by", .example = "--by traffic --dry-run", .position = 110},
+     .action = &action_balance_leaders, .prepare = cluster_balance_prepare,
+     .options = COMMAND_SAVE_OPTIONS, .example = "--by traffic --dry-run", .position = 110},
     {"cluster rebalance", "", "move replicas to even out disk usage across brokers",
      .action = &action_balance_bytes, .options = COMMAND_MOVE_OPTIONS " no-wait",
      .example = "--dry-run"},

@@ -49,8 +49,8 @@ static void choose(struct ui *ui, int32_t broker)
     const char *words[] = {TEXT_FORMAT("%s-%d", ui->picker.topic, (int)ui->picker.partition),
                            TEXT_NUMBER(broker)};
     ui->picker.open = false;
-    action_dialog_run_command(ui, command_named(ui->grammar, "partition elect --to"), words, 2,
-                              false);
+    action_dialog_run_command(ui, command_named(ui->grammar, "partition elect --to"),
+                              (struct action_arguments){words, .count = 2});
 }
 
 void leader_picker_handle_key(struct ui *ui, int key)

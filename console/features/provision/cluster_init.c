@@ -24,7 +24,7 @@ static enum err name_context(const struct options *o, struct cluster_dir *dir,
 {
     static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-    const char *name = text_or(o->init.context_name, strrchr(dir->path, '/') + 1);
+    const char *name = text_or(init_options_of(o)->context_name, strrchr(dir->path, '/') + 1);
     if (name[0] == '\0' || name[strspn(name, allowed)] != '\0' || strlen(name) > CONTEXT_NAME_MAX) {
         return ERR_FAIL(
             text, ERR_INVALID,
@@ -39,7 +39,7 @@ static enum err name_context(const struct options *o, struct cluster_dir *dir,
     }
     snprintf(context->name, sizeof context->name, "%s", name);
     context->command_config = arena_printf(&dir->arena, "%s/" CLUSTER_DIR_ADMIN_FILE, dir->path);
-    return context_find_for_file(context, o->init.context_name != NULL, text);
+    return context_find_for_file(context, init_options_of(o)->context_name != NULL, text);
 }
 
 static bool has_changed_file(const struct cluster_dir *dir, const struct layout_node *node,
@@ -170,7 +170,7 @@ static void print_ports(const struct options *o, const struct cluster_layout *la
                layout->port + LAYOUT_CLIENTS, layout->port + LAYOUT_CONTROLLER,
                layout->port + LAYOUT_BROKERS);
     }
-    if (o->init.layout.external_addresses != NULL) {
+    if (init_options_of(o)->layout.external_addresses != NULL) {
         LOCAL_ARENA(arena);
         printf("\nOutside clients use bootstrap.servers=%s\nEach address must lead to port %d of "
                "its own host.\n",
@@ -193,7 +193,7 @@ static void print_metrics_and_backup(const struct options *o, const struct clust
     }
     if (is_new && cluster_layout_setting(layout, BACKUP_URL_ENABLE_KEY) == NULL) {
         puts("\nThe cluster has no backup: add one with --backup URL.");
-    } else if (!is_new && o->init.layout.backup_url != NULL) {
+    } else if (!is_new && init_options_of(o)->layout.backup_url != NULL) {
         printf("\nIf the cluster has already run, restart its nodes, and then start the backups:\n"
                "  barnabas -c %s cluster alter remote.backup.target.ms=15m --confirm cluster\n",
                context);
@@ -223,7 +223,7 @@ static void print_warnings(const struct options *o, const struct cluster_dir *di
     if (!layout->credentials.requires_certificates) {
         PRINT_ERROR("warning: every host that this cluster has ever had is a super user until "
                     "--rotate all is complete; see " GUIDE_SHARED_PASSWORD);
-    } else if (o->restart.command == NULL && dir->before.cluster_id != NULL &&
+    } else if (init_options_of(o)->command == NULL && dir->before.cluster_id != NULL &&
                layout->credentials.stage == dir->before.credentials.stage &&
                layout->credentials.crl_number != dir->before.credentials.crl_number) {
         PRINT_ERROR("warning: each node accepts the revoked certificates until its host is set up "
@@ -239,7 +239,7 @@ static void print_layout(const struct options *o, const struct cluster_dir *dir,
                          const struct file_context *context)
 {
     bool is_changed =
-        has_changed_file(dir, NULL, "") || !context->exists || o->restart.command != NULL;
+        has_changed_file(dir, NULL, "") || !context->exists || init_options_of(o)->command != NULL;
     printf("Cluster %s, context %s%s\n\n", dir->after.cluster_id, context->name,
            is_changed ? "" : "; nothing was changed");
     print_nodes(dir);
@@ -258,9 +258,9 @@ static void print_manual_steps(const struct options *o, const struct cluster_dir
 {
     if (has_changed_hosts(dir)) {
         if (dir->after.is_on_kubernetes) {
-            print_helm_commands(dir, o->out_dir);
+            print_helm_commands(dir, init_options_of(o)->out_dir);
         } else {
-            print_setup_commands(dir, o->out_dir);
+            print_setup_commands(dir, init_options_of(o)->out_dir);
         }
         print_next_steps(dir, context);
         print_metrics_and_backup(o, dir, context);
@@ -275,30 +275,32 @@ static bool is_confirmed(const struct options *o, const char *word)
 
 static bool changes_layout(const struct options *o)
 {
-    const struct layout_request *l = &o->init.layout;
+    const struct init_options *given = o->own;
+    const struct layout_request *l = &given->layout;
     const char *values[] = {l->controllers,   l->racks,         l->external_addresses,
                             l->data_dirs,     l->replaced_host, l->removed_host,
-                            l->promoted_host, l->backup_url,    o->init.certificates};
-    return o->word_count > 0 || o->new_topic.config_count > 0 || o->init.renews ||
+                            l->promoted_host, l->backup_url,    given->certificates};
+    return o->word_count > 0 || given->configs.count > 0 || given->renews ||
            ARRAY_ANY(value, values, ARRAY_LENGTH(values), *value != NULL);
 }
 
 static enum err check_recovery_and_exec(struct options *o, struct err_text *text)
 {
-    if (o->init.recovered_from != NULL && (o->init.layout.rotated != NULL || changes_layout(o))) {
+    const struct init_options *given = o->own;
+    if (given->recovered_from != NULL && (given->layout.rotated != NULL || changes_layout(o))) {
         return ERR_FAIL(
             text, ERR_INVALID,
             "--recover takes the hosts and their settings from their files, and rotates "
             "all credentials: make other changes with a separate command");
     }
-    if (o->init.recovered_from != NULL) {
-        o->init.layout.rotated = "all";
+    if (given->recovered_from != NULL) {
+        ((struct init_options *)o->own)->layout.rotated = "all";
     }
-    if (o->restart.command == NULL) {
+    if (given->command == NULL) {
         err_set(text, "--node-timeout applies only with --exec");
-        return o->restart.timeout_ms == 0 ? ERR_NONE : ERR_INVALID;
+        return given->timeout_ms == 0 ? ERR_NONE : ERR_INVALID;
     }
-    if (restart_command_check(o->restart.command, NULL) != ERR_NONE) {
+    if (restart_command_check(given->command, NULL) != ERR_NONE) {
         return ERR_FAIL(
             text, ERR_INVALID,
             "--exec must name the node with {host} or {id}, as in --exec 'scp -rp "
@@ -309,15 +311,16 @@ static enum err check_recovery_and_exec(struct options *o, struct err_text *text
 
 enum err cluster_init_prepare(struct options *o, struct err_text *text)
 {
-    const char *removed = o->init.layout.removed_host;
-    if (o->out_dir == NULL) {
+    const struct init_options *given = o->own;
+    const char *removed = given->layout.removed_host;
+    if (given->out_dir == NULL) {
         return ERR_FAIL(text, ERR_INVALID,
                         "cluster init needs --out DIR, the directory for the cluster's files and "
                         "secrets");
     }
-    if (o->init.layout.rotated != NULL &&
-        (o->word_count > 0 || removed != NULL || o->init.layout.replaced_host != NULL ||
-         o->init.layout.controllers != NULL)) {
+    if (given->layout.rotated != NULL &&
+        (o->word_count > 0 || removed != NULL || given->layout.replaced_host != NULL ||
+         given->layout.controllers != NULL)) {
         return ERR_FAIL(text, ERR_INVALID,
                         "--rotate applies to the whole cluster: add, replace or remove hosts with "
                         "a separate command");
@@ -353,7 +356,7 @@ static enum err recover_directory(const struct init *init)
     const struct options *o = init->options;
     struct cluster_dir dir = {0};
     struct err_text text;
-    enum err e = cluster_dir_recover(&dir, &init->request, o->init.recovered_from,
+    enum err e = cluster_dir_recover(&dir, &init->request, init_options_of(o)->recovered_from,
                                      is_confirmed(o, "missing"), &text);
     if (e == ERR_NONE) {
         print_dir_warnings(&dir);
@@ -437,7 +440,7 @@ static int roll_out(struct init *init)
 {
     const struct options *o = init->options;
     struct cluster_dir *dir = &init->dir;
-    if (o->init.layout.rotated == NULL) {
+    if (init_options_of(o)->layout.rotated == NULL) {
         enum err e = cluster_rollout_run(o, dir, &init->context);
         if (e == ERR_NONE) {
             print_next_steps(dir, init->context.name);
@@ -446,8 +449,10 @@ static int roll_out(struct init *init)
         }
         return e == ERR_NONE ? RUN_ACTION_DONE : RUN_ACTION_FAILED;
     }
-    init->request = (struct cluster_dir_request){
-        .path = o->out_dir, .layout.rotated = o->init.layout.rotated, .rolls_out = true};
+    init->request =
+        (struct cluster_dir_request){.path = init_options_of(o)->out_dir,
+                                     .layout.rotated = init_options_of(o)->layout.rotated,
+                                     .rolls_out = true};
     while (dir->after.credentials.stage != ROTATION_NONE) {
         if (cluster_rollout_run(o, dir, &init->context) != ERR_NONE) {
             return RUN_ACTION_FAILED;
@@ -468,25 +473,26 @@ static int roll_out(struct init *init)
 
 int cluster_init_run(const struct options *o)
 {
+    const struct init_options *given = o->own;
     struct init init = {.options = o,
-                        .request = {.path = o->out_dir,
-                                    .layout = o->init.layout,
-                                    .certificates = o->init.certificates,
-                                    .renews = o->init.renews,
-                                    .rolls_out = o->restart.command != NULL},
+                        .request = {.path = given->out_dir,
+                                    .layout = given->layout,
+                                    .certificates = given->certificates,
+                                    .renews = given->renews,
+                                    .rolls_out = given->command != NULL},
                         .are_clients_ready = is_confirmed(o, "clients")};
     struct layout_request *layout = &init.request.layout;
     layout->hosts = o->words;
     layout->host_count = o->word_count;
-    layout->settings = o->new_topic.configs;
-    layout->setting_count = o->new_topic.config_count;
-    layout->has_own_ca = o->init.certificates == NULL;
+    layout->settings = given->configs.items;
+    layout->setting_count = given->configs.count;
+    layout->has_own_ca = given->certificates == NULL;
     /* Some hosts may lack the files of the current stage, so --exec begins with those. */
-    layout->keeps_stage = init.request.rolls_out || o->init.recovered_from != NULL;
-    enum err e = o->init.recovered_from != NULL ? recover_directory(&init) : ERR_NONE;
+    layout->keeps_stage = init.request.rolls_out || given->recovered_from != NULL;
+    enum err e = given->recovered_from != NULL ? recover_directory(&init) : ERR_NONE;
     e = e == ERR_NONE
-            ? change_directory(&init, o->init.recovered_from != NULL ? "the recovery is unfinished"
-                                                                     : "nothing was changed")
+            ? change_directory(&init, given->recovered_from != NULL ? "the recovery is unfinished"
+                                                                    : "nothing was changed")
             : e;
     e = e == ERR_NONE ? add_context_and_report(&init) : e;
     int status = e == ERR_NONE && init.request.rolls_out ? roll_out(&init) : exit_status_of(e);

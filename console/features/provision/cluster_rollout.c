@@ -4,13 +4,15 @@
 
 #include "common/base/runbooks.h"
 #include "console/features/provision/cluster_rotation.h"
+#include "console/features/provision/commands.h"
 #include "console/features/restart/restart_command.h"
 
 enum { DEFAULT_NODE_TIMEOUT_MS = 600000 };
 
 static int64_t node_timeout_ms(const struct options *o)
 {
-    return o->restart.timeout_ms != 0 ? o->restart.timeout_ms : DEFAULT_NODE_TIMEOUT_MS;
+    return init_options_of(o)->timeout_ms != 0 ? init_options_of(o)->timeout_ms
+                                               : DEFAULT_NODE_TIMEOUT_MS;
 }
 
 static bool set_up_host(const struct options *o, const struct cluster_layout *layout,
@@ -19,11 +21,11 @@ static bool set_up_host(const struct options *o, const struct cluster_layout *la
     const struct restart_node target = {.id = node->id, .host = node->host};
     struct err_text text;
     char shown[TEXT_MAX] = "";
-    restart_command_text(o->restart.command, &target, shown);
+    restart_command_text(init_options_of(o)->command, &target, shown);
     printf("Host %zu of %zu: %s\n", (size_t)(node - layout->nodes) + 1, layout->node_count,
            TEXT_SAFE(shown));
     fflush(stdout);
-    enum err e = restart_command_run(o->restart.command, &target, layout->cluster_id,
+    enum err e = restart_command_run(init_options_of(o)->command, &target, layout->cluster_id,
                                      node_timeout_ms(o), NULL, &text);
     if (e != ERR_NONE) {
         PRINT_ERROR("%s (node %d): %s", node->host, node->id, TEXT_SAFE(text.text));
@@ -41,7 +43,7 @@ static enum err set_up_hosts(const struct options *o, const struct cluster_layou
     FOR_EACH(node, layout->nodes, layout->node_count) {
         if (set_up_host(o, layout, node)) {
             done_count++;
-        } else if (o->init.layout.rotated != NULL) {
+        } else if (init_options_of(o)->layout.rotated != NULL) {
             break;
         }
     }
@@ -55,7 +57,7 @@ enum err cluster_rollout_run(const struct options *o, struct cluster_dir *dir,
     enum rotation_stage stage = dir->after.credentials.stage;
     struct err_text text;
     putchar('\n');
-    if (o->init.layout.rotated != NULL) {
+    if (init_options_of(o)->layout.rotated != NULL) {
         printf("Rotation, stage %d of 3: %s.\n", (int)stage, cluster_rotation_describe(stage));
     } else if (dir->resumes_rollout) {
         puts("An earlier run of this command has written the files, and this one finishes it.");
@@ -64,8 +66,9 @@ enum err cluster_rollout_run(const struct options *o, struct cluster_dir *dir,
     e = e == ERR_NONE ? cluster_rotation_await(dir, context, node_timeout_ms(o), &text) : e;
     e = e == ERR_NONE ? cluster_dir_end_rollout(dir, &text) : e;
     if (e == ERR_NONE) {
-        printf("Every node uses %s.\n",
-               o->init.layout.rotated != NULL ? "this stage" : "the current revocation list");
+        printf("Every node uses %s.\n", init_options_of(o)->layout.rotated != NULL
+                                            ? "this stage"
+                                            : "the current revocation list");
     } else if (e == ERR_STALE) {
         PRINT_ERROR("%s", TEXT_SAFE(text.text));
     } else {

@@ -21,6 +21,7 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/poller/responses/numbers.h"
 #include "console/core/snapshot/model.h"
+#include "console/features/provision/commands.h"
 
 /* `barnabasd setup` returns before the node has reloaded its files. */
 enum { REQUEST_TIMEOUT_MS = 20000, RELOAD_WAIT_MS = 3000, RETRY_MS = 250 };
@@ -345,17 +346,18 @@ const char *cluster_rotation_describe(enum rotation_stage stage)
 
 static void print_completion(const struct options *o, const struct cluster_layout *before)
 {
+    const struct init_options *given = o->own;
     int kinds = before->credentials.kinds;
     puts("\nThe rotation is complete: no node accepts the old credentials. The same command would "
          "now start another one.\n  # Back up the directory, and delete its other copies.");
-    if (o->restart.command != NULL && (kinds & ROTATE_METRICS)) {
+    if (given->command != NULL && (kinds & ROTATE_METRICS)) {
         puts("  # Give Prometheus its new " CLUSTER_DIR_SCRAPE_FILE
              "; its scrapes fail until then.");
     }
-    if (o->restart.command != NULL && (kinds & ROTATE_ADMIN)) {
+    if (given->command != NULL && (kinds & ROTATE_ADMIN)) {
         puts("  # Replace any copies of the administrator's files.");
     }
-    if (o->restart.command != NULL && before->has_own_ca && (kinds & ROTATE_CA)) {
+    if (given->command != NULL && before->has_own_ca && (kinds & ROTATE_CA)) {
         puts("  # Give the clients ca.pem again, so that they stop trusting the old CA.");
     }
 }
@@ -386,7 +388,7 @@ void cluster_rotation_print(const struct options *o, const struct cluster_dir *d
     }
     LOCAL_ARENA(arena);
     LOCAL_BYTES(path);
-    advice_quote(&path, o->out_dir);
+    advice_quote(&path, init_options_of(o)->out_dir);
     printf("  barnabas cluster init --rotate %s%s --out %.*s\n", credentials_name_kinds(c, &arena),
            cluster_rotation_awaits_clients(&dir->after) ? " --confirm clients" : "", (int)path.size,
            (const char *)path.data);

@@ -18,15 +18,14 @@ static const struct command commands[] = {
      .view = &view_quorum},
     {"quorum add-voter", "NODE NAME://HOST:PORT",
      "make a running observer a voter; give its controller listeners, separated by commas",
-     .action = &action_quorum_voter, .example = "4 CONTROLLER://host4:9093"},
+     .action = &action_add_voter, .example = "4 CONTROLLER://host4:9093"},
     {"quorum remove-voter", "NODE", "remove a voter from the quorum",
-     .action = &action_quorum_voter, .options = "allow-two-voters", .confirm = "NODE",
-     .example = "4 --confirm 4"},
+     .action = &action_remove_voter, .confirm = "NODE", .example = "4 --confirm 4"},
     {.name = nullptr},
 };
 
 static const struct action_ops *const actions[] = {
-    &action_quorum_voter,
+    &action_remove_voter,
     &action_unregister_controller,
     nullptr,
 };

@@ -7,4 +7,13 @@
 extern const struct action_ops action_unregister_controller;
 
 /* quorum_voters.c */
-extern const struct action_ops action_quorum_voter;
+extern const struct action_ops action_add_voter;
+extern const struct action_ops action_remove_voter;
+
+/* The data of action_add_voter and action_remove_voter. */
+struct voter_change {
+    const char *endpoints; /* NULL to remove the voter. */
+    /* The directory that an undo must add, or NULL for that of the observer that fetched last. */
+    const char *directory_id;
+    bool allows_two_voters; /* One of three voters may be removed. */
+};

@@ -11,14 +11,14 @@
 #include "console/core/engine/undo.h"
 #include "console/core/health/voters.h"
 #include "console/core/snapshot/planned_outages.h"
+#include "console/core/text/shared_options.h"
 #include "console/features/quorum/kinds.h"
 
 enum { MAX_LISTENERS = 16 };
 
-struct voter_change {
-    const char *endpoints; /* NULL to remove the voter. */
-    /* The directory that an undo must add, or NULL for that of the observer that fetched last. */
-    const char *directory_id;
+static const struct parameter removal_parameters[] = {
+    {OPTION_ALLOW_TWO_VOTERS, STORED_IN(struct voter_change, allows_two_voters)},
+    {.name = nullptr},
 };
 
 /* Parses "NAME://HOST:PORT,..." into `arena`. Returns the number of listeners, or 0 on an error. */
@@ -43,19 +43,24 @@ static int parse_listeners(const char *list, struct arena *arena,
     return count;
 }
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_node(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    struct voter_change *change = spec->data;
-    struct admin_listener listeners[MAX_LISTENERS];
-    if (spec->arg_count > 1 && parse_listeners(spec->args[1], &spec->arena, listeners) == 0) {
-        err_set(text,
-                "%.300s: expected the node's controller listeners, such as CONTROLLER://host4:9093",
-                spec->args[1]);
-        return ERR_INVALID;
-    }
-    change->endpoints = spec->arg_count > 1 ? arena_strdup(&spec->arena, spec->args[1]) : NULL;
-    return action_parse_number(spec->args[0], "a node id", 0, INT32_MAX, &spec->broker, text);
+    return action_parse_number(word, "a node id", 0, INT32_MAX, &spec->broker, text);
 }
+
+static const char *check_listeners(UNUSED void *member, const char *word)
+{
+    LOCAL_ARENA(arena);
+    struct admin_listener listeners[MAX_LISTENERS];
+    return parse_listeners(word, &arena, listeners) > 0
+               ? NULL
+               : "the node's controller listeners, such as CONTROLLER://host4:9093";
+}
+
+static const struct parameter addition_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct voter_change, endpoints), .parse = check_listeners},
+    {.name = nullptr},
+};
 
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
@@ -126,7 +131,7 @@ static void plan_addition(struct action_plan *plan, const struct action_spec *sp
 static bool may_leave_two_voters(const struct action_spec *spec, const struct model *m)
 {
     const struct model_voter *successor = find_node(m, spec->broker, false);
-    return spec->copy.allows_two_voters || spec->undo ||
+    return ((const struct voter_change *)spec->data)->allows_two_voters || spec->undo ||
            (successor != NULL && model_voter_is_active(m, successor));
 }
 
@@ -275,26 +280,20 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
 }
 
 /* The command that has listeners as its second argument adds a voter. */
-const struct action_ops action_quorum_voter = {
-    .name = "quorum-voter",
-    .data_size = sizeof(struct voter_change),
-    .parse = parse,
-    /* Even with --standard-apis, the marks of planned outages must be read where they are kept. */
-    .reads.needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS | 1u << MODEL_HEALING,
-                    .features = true},
-    ACTION_READS_QUORUM,
-    .plan = plan_change,
-    .preview.row = format_row,
-    .preview.kafka_command = kafka_command,
-    .send = send_request,
-    .verify = verify,
-    .outcome.state_label = "quorum",
-    .outcome.done = describe_success,
-    .outcome.failed = "The voter change failed",
-    .outcome.api = "AddRaftVoter and RemoveRaftVoter",
-    .outcome.unknown =
-        "The change may still take effect. Check `barnabas quorum describe`, and that the "
-        "leader can "
-        "reach a new voter's listener.",
-    .replay.undo = undo,
-};
+#define VOTER_CHANGE                                                                               \
+    .name = "quorum-voter", .data_size = sizeof(struct voter_change), .arguments = {set_node},     \
+    .reads.needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS | 1u << MODEL_HEALING,      \
+                    .features = true},                                                             \
+    ACTION_READS_QUORUM, .plan = plan_change, .preview.row = format_row,                           \
+    .preview.kafka_command = kafka_command, .send = send_request, .verify = verify,                \
+    .outcome.state_label = "quorum", .outcome.done = describe_success,                             \
+    .outcome.failed = "The voter change failed",                                                   \
+    .outcome.api = "AddRaftVoter and RemoveRaftVoter",                                             \
+    .outcome.unknown =                                                                             \
+        "The change may still take effect. Check `barnabas quorum describe`, and that the "        \
+        "leader can "                                                                              \
+        "reach a new voter's listener.",                                                           \
+    .replay.undo = undo
+
+const struct action_ops action_add_voter = {VOTER_CHANGE, .parameters = addition_parameters};
+const struct action_ops action_remove_voter = {VOTER_CHANGE, .parameters = removal_parameters};

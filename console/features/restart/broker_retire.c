@@ -35,14 +35,6 @@ struct retirement {
     char message[TEXT_MAX]; /* why the command ends, or a wait goes on */
 };
 
-enum err broker_retire_prepare(struct options *o, struct err_text *text)
-{
-    if (!command_parse_broker(o->words[0], &o->check_broker, text)) {
-        return ERR_INVALID;
-    }
-    return o->restart.command == NULL ? ERR_NONE : restart_command_check(o->restart.command, text);
-}
-
 /* Every running node fetches the metadata log, even if it is fenced. */
 static bool is_running(const struct model *m, int32_t id)
 {
@@ -119,7 +111,8 @@ static bool can_remove_voter(struct retirement *r, const struct model *m)
                  "without node %s, only %d of the %d voters would run, which is no "
                  "majority; start the others, or add a controller first",
                  r->id, others, all);
-    } else if (model_voter_is_one_of_three(m, r->node.id) && !r->options->copy.allows_two_voters) {
+    } else if (model_voter_is_one_of_three(m, r->node.id) &&
+               !restart_options_of(r->options)->allows_two_voters) {
         text_add(r->message, "without node %s, " VOTERS_TWO_REFUSAL, r->id);
     }
     return r->message[0] == '\0';
@@ -145,7 +138,8 @@ static bool strands_held_topics(struct retirement *r)
 /* A node that has stopped needs no mark, but an earlier run may have left one. */
 static bool acquire_mark(struct retirement *r, const struct model *m)
 {
-    const struct restart_plan plan = {.allows_outage = r->options->restart.allows_outage};
+    const struct restart_plan plan = {.allows_outage =
+                                          restart_options_of(r->options)->allows_outage};
     const struct planned_outage *mark = planned_outage_find(m, r->node.id);
     struct outage_conflict conflict = restart_find_conflict(&plan, &r->node, m);
     bool is_needed = is_running(m, r->node.id) && (r->node.is_broker || r->is_voter);
@@ -168,7 +162,8 @@ static bool acquire_mark(struct retirement *r, const struct model *m)
 static bool can_stop(struct retirement *r, const struct model *m)
 {
     const struct model_broker *broker = model_find_broker(m, r->node.id);
-    const struct restart_plan plan = {.allows_outage = r->options->restart.allows_outage};
+    const struct restart_plan plan = {.allows_outage =
+                                          restart_options_of(r->options)->allows_outage};
     r->is_running = is_running(m, r->node.id);
     if (broker != NULL && broker->replicas > 0) {
         text_add(r->message, "broker %s still has %" PRId64 " replica%s", r->id, broker->replicas,
@@ -189,7 +184,7 @@ static bool has_stopped(struct retirement *r, const struct model *m)
 
 static bool run_stop_command(struct retirement *r)
 {
-    const char *command = r->options->restart.command;
+    const char *command = restart_options_of(r->options)->command;
     struct err_text text;
     char shown[TEXT_MAX] = "";
     restart_command_text(command, &r->node, shown);
@@ -207,8 +202,8 @@ static bool stop_node(struct retirement *r)
 {
     const struct options *o = r->options;
     FILE *out = action_steps_output(o);
-    int64_t timeout_ms =
-        o->restart.timeout_ms != 0 ? o->restart.timeout_ms : DEFAULT_NODE_TIMEOUT_MS;
+    int64_t timeout_ms = restart_options_of(o)->timeout_ms != 0 ? restart_options_of(o)->timeout_ms
+                                                                : DEFAULT_NODE_TIMEOUT_MS;
     if (!await(r, timeout_ms, acquire_mark) || !await(r, ELECTION_MS, can_stop)) {
         (void)outage_hold_release(r->hold, r->message);
         return false;
@@ -216,7 +211,7 @@ static bool stop_node(struct retirement *r)
     if (!r->is_running) {
         return true;
     }
-    if (o->restart.command == NULL) {
+    if (restart_options_of(o)->command == NULL) {
         fprintf(out, "Stop node %s now. On %s, run: sudo systemctl disable --now barnabasd\n",
                 r->id, TEXT_SAFE(text_or(r->node.host, "its host")));
         fflush(out);
@@ -228,8 +223,10 @@ static bool stop_node(struct retirement *r)
 
 static int remove_node(const struct retirement *r)
 {
+    struct voter_change removal = {.allows_two_voters =
+                                       restart_options_of(r->options)->allows_two_voters};
     struct action_step steps[] = {
-        {r->is_voter ? &action_quorum_voter : NULL, {r->id}, .retry_ms = ELECTION_MS},
+        {r->is_voter ? &action_remove_voter : NULL, {r->id}, &removal, .retry_ms = ELECTION_MS},
         /* A cluster that is too old for this request matters only if the node was a controller. */
         {&action_unregister_controller,
          {r->id},
@@ -269,7 +266,8 @@ static int retire(struct retirement *r)
         return RUN_ACTION_FAILED;
     }
     print_steps(r);
-    if ((r->is_running && restart_command_rejects(o->restart.command, &r->node, r->message)) ||
+    if ((r->is_running &&
+         restart_command_rejects(restart_options_of(o)->command, &r->node, r->message)) ||
         !await(r, o->timeout_ms, can_remove_voter) || strands_held_topics(r)) {
         return RUN_ACTION_FAILED;
     }
@@ -305,14 +303,14 @@ static int retire(struct retirement *r)
 
 int broker_retire_run(const struct options *o)
 {
-    struct retirement r = {.options = o, .node.id = o->check_broker};
+    struct retirement r = {.options = o, .node.id = restart_options_of(o)->node};
     r.id = arena_printf(&r.arena, "%d", (int)r.node.id);
-    r.hold =
-        outage_hold_new(&o->target, o->timeout_ms,
-                        (struct outage_wish){.node = r.node.id,
-                                             .run_id = outage_hold_new_run_id(&r.arena, "retire"),
-                                             .is_retirement = true,
-                                             .allows_outage = o->restart.allows_outage});
+    r.hold = outage_hold_new(
+        &o->target, o->timeout_ms,
+        (struct outage_wish){.node = r.node.id,
+                             .run_id = outage_hold_new_run_id(&r.arena, "retire"),
+                             .is_retirement = true,
+                             .allows_outage = restart_options_of(o)->allows_outage});
     int status = retire(&r);
     outage_hold_free(r.hold);
     arena_free(&r.arena);

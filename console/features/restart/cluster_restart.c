@@ -28,7 +28,9 @@ enum { DEFAULT_NODE_TIMEOUT_MS = 600000, MAX_OBSTACLES = 10 };
 
 enum err cluster_restart_prepare(struct options *o, struct err_text *text)
 {
-    return o->restart.command == NULL ? ERR_NONE : restart_command_check(o->restart.command, text);
+    return restart_options_of(o)->command == NULL
+               ? ERR_NONE
+               : restart_command_check(restart_options_of(o)->command, text);
 }
 
 static void print_restart_plan(const struct restart_run *run, const char *title)
@@ -275,9 +277,10 @@ static bool check_nodes(const struct restart_plan *plan, const struct model *m,
 
 static void apply_options(struct restart_plan *plan, const struct options *o)
 {
-    plan->command = o->restart.command != NULL ? o->restart.command : plan->command;
-    plan->timeout_ms = o->restart.timeout_ms != 0 ? o->restart.timeout_ms : plan->timeout_ms;
-    plan->allows_outage = plan->allows_outage || o->restart.allows_outage;
+    const struct restart_options *given = o->own;
+    plan->command = given->command != NULL ? given->command : plan->command;
+    plan->timeout_ms = given->timeout_ms != 0 ? given->timeout_ms : plan->timeout_ms;
+    plan->allows_outage = plan->allows_outage || given->allows_outage;
 }
 
 /* If another operator is faster, this run has changed nothing, and there is nothing to continue. */
@@ -367,13 +370,14 @@ static void report_observers(const struct model *m)
 
 static int plan_and_execute(struct restart_run *run, const struct options *o, const struct model *m)
 {
+    const struct restart_options *given = o->own;
     struct err_text text;
     run->active_controller = m->quorum.leader;
     run->plan.timeout_ms = DEFAULT_NODE_TIMEOUT_MS;
-    if (o->rack == NULL && o->brokers == NULL) {
+    if (given->rack == NULL && given->brokers == NULL) {
         report_observers(m);
     }
-    enum err e = restart_plan_select(&run->plan, m, o->rack, o->brokers, &text);
+    enum err e = restart_plan_select(&run->plan, m, given->rack, given->brokers, &text);
     return e == ERR_NONE ? execute(run, o, (struct origin){.model = m})
                          : finish(run, o,
                                   e == ERR_INVALID     ? RUN_ACTION_USAGE
@@ -464,21 +468,15 @@ int cluster_restart_run(const struct options *o)
     return status;
 }
 
-enum err cluster_restart_prepare_takeover(struct options *o, struct err_text *text)
-{
-    return command_parse_broker(o->words[0], &o->check_broker, text)
-               ? cluster_restart_prepare(o, text)
-               : ERR_INVALID;
-}
-
 /* Ending a run needs a command only to start a node that the run has left stopped. */
 static int continue_or_end(struct restart_run *run, const struct options *o, const struct model *m,
                            bool continues)
 {
-    const struct planned_outage *mark = planned_outage_find(m, o->check_broker);
+    const struct planned_outage *mark = planned_outage_find(m, restart_options_of(o)->node);
     int id = (int)mark->node;
     bool has_plan = !mark->is_retirement && restart_plan_take_over(&run->plan, m, mark, continues);
-    if (!continues && !(has_plan && run->plan.nodes->has_stopped && o->restart.command != NULL)) {
+    if (!continues &&
+        !(has_plan && run->plan.nodes->has_stopped && restart_options_of(o)->command != NULL)) {
         return end_outage_run(o, m, mark);
     }
     if (!has_plan) {
@@ -504,7 +502,8 @@ static int run_takeover(const struct options *o, bool continues)
     const struct model *m = NULL;
     struct err_text text;
     struct restart_run run = new_run(o);
-    enum err e = abandoned_outage_await(&o->target, o->timeout_ms, o->check_broker, &m, &text);
+    enum err e =
+        abandoned_outage_await(&o->target, o->timeout_ms, restart_options_of(o)->node, &m, &text);
     int status = e == ERR_NONE ? continue_or_end(&run, o, m, continues)
                                : finish(&run, o,
                                         e == ERR_INVALID       ? RUN_ACTION_USAGE
@@ -568,8 +567,16 @@ void cluster_restart_report_forgotten(const struct options *o, const char *id)
     free_run(&run);
 }
 
+const struct parameter cluster_restart_resume_parameters[] = {
+    {OPTION_EXEC, STORED_IN(struct restart_options, command)},
+    {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
+    {OPTION_ALLOW_OUTAGE, STORED_IN(struct restart_options, allows_outage)},
+    {.name = nullptr},
+};
+
 int cluster_restart_resume(const struct options *o)
 {
+    const struct restart_options *given = o->own;
     struct restart_run run = new_run(o);
     struct change_entry *entry = NULL;
     int status;
@@ -577,8 +584,8 @@ int cluster_restart_resume(const struct options *o)
     if (change_journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
         strcmp(entry->kind, RESTART_ENTRY_KIND) == 0) {
         status = resume(&run, o, entry);
-    } else if (entry != NULL && (o->restart.command != NULL || o->restart.timeout_ms != 0 ||
-                                 o->restart.allows_outage)) {
+    } else if (entry != NULL &&
+               (given->command != NULL || given->timeout_ms != 0 || given->allows_outage)) {
         status = run_action_fail(
             o, RUN_ACTION_USAGE,
             "--exec, --node-timeout and --allow-outage apply only to a rolling restart");

@@ -1,32 +1,65 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/text/shared_options.h"
 #include "console/features/restart/commands.h"
 
-#define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
+static const struct parameter restart_parameters[] = {
+    {OPTION_BROKERS, STORED_IN(struct restart_options, brokers)},
+    {OPTION_RACK, STORED_IN(struct restart_options, rack)},
+    {OPTION_EXEC, STORED_IN(struct restart_options, command)},
+    {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
+    {OPTION_ALLOW_OUTAGE, STORED_IN(struct restart_options, allows_outage)},
+    {.name = nullptr},
+};
+
+static const struct parameter continue_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct restart_options, node), .parse = parameter_parse_broker},
+    {OPTION_EXEC, STORED_IN(struct restart_options, command)},
+    {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
+    {OPTION_ALLOW_OUTAGE, STORED_IN(struct restart_options, allows_outage)},
+    {.name = nullptr},
+};
+
+static const struct parameter end_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct restart_options, node), .parse = parameter_parse_broker},
+    {OPTION_EXEC, STORED_IN(struct restart_options, command)},
+    {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
+    {.name = nullptr},
+};
+
+static const struct parameter retire_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct restart_options, node), .parse = parameter_parse_broker},
+    {OPTION_EXEC, STORED_IN(struct restart_options, command)},
+    {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
+    {OPTION_ALLOW_OUTAGE, STORED_IN(struct restart_options, allows_outage)},
+    {OPTION_ALLOW_TWO_VOTERS, STORED_IN(struct restart_options, allows_two_voters)},
+    {.name = nullptr},
+};
 
 static const struct command commands[] = {
     {"cluster restart", "",
      "restart the nodes one at a time, each when it is safe, with its leaders moved away and back",
-     .run = cluster_restart_run, .prepare = cluster_restart_prepare, .access = COMMAND_WRITES,
-     .options = "rack broker " RESTART_OPTIONS,
+     .run = cluster_restart_run, .parameters = restart_parameters,
+     .prepare = cluster_restart_prepare, .access = COMMAND_WRITES, .options = "dry-run confirm",
      .example = "--exec 'ssh {host} sudo systemctl restart barnabasd'", .position = 170},
     {"cluster continue-restart", "NODE",
      "continue a rolling restart whose console has died, from the node that it has left marked",
-     .run = cluster_restart_continue, .prepare = cluster_restart_prepare_takeover,
-     .access = COMMAND_WRITES, .options = RESTART_OPTIONS,
+     .run = cluster_restart_continue, .parameters = continue_parameters,
+     .prepare = cluster_restart_prepare, .access = COMMAND_WRITES, .options = "dry-run confirm",
      .example = "2 --exec './restart-node {host}'"},
     {"cluster end-outage", "NODE",
      "end a restart or a retirement whose console has died: remove the node's mark, and return its "
      "leaders. With --exec, start the node first if it is down",
-     .run = cluster_restart_end_outage, .prepare = cluster_restart_prepare_takeover,
-     .access = COMMAND_WRITES, .options = "exec node-timeout dry-run confirm", .example = "2"},
+     .run = cluster_restart_end_outage, .parameters = end_parameters,
+     .prepare = cluster_restart_prepare, .access = COMMAND_WRITES, .options = "dry-run confirm",
+     .example = "2"},
 
     {"broker retire", "BROKER",
      "take a node out of the cluster for good: drain it, have it stopped, and remove its vote and "
      "its registrations. BROKER may be a dedicated controller",
-     .run = broker_retire_run, .prepare = broker_retire_prepare, .access = COMMAND_WRITES,
-     .options = "exec node-timeout throttle allow-two-voters allow-outage dry-run confirm",
-     .confirm = "BROKER", .example = "4 --dry-run", .position = 190},
+     .run = broker_retire_run, .parameters = retire_parameters, .prepare = cluster_restart_prepare,
+     .access = COMMAND_WRITES, .options = "throttle dry-run confirm", .confirm = "BROKER",
+     .example = "4 --dry-run", .position = 190},
     {.name = nullptr},
 };
 

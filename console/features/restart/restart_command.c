@@ -9,12 +9,19 @@
 #include "common/base/platform.h"
 #include "console/base/clock.h"
 #include "console/base/text_format.h"
+#include "console/core/text/parameter.h"
 #include "console/features/restart/restart_entry.h"
 
 enum { LOCK_FD = 9, MAX_HOST_BYTES = 255, POLL_MS = 10 };
 
 static const char host_placeholder[] = "{host}";
 static const char id_placeholder[] = "{id}";
+
+const char *restart_command_parse_timeout(void *member, const char *word)
+{
+    return parameter_read_seconds(word, 1, 86400, member) ? nullptr
+                                                          : "a number of seconds from 1 to 86400";
+}
 
 enum err restart_command_check(const char *command, struct err_text *text)
 {

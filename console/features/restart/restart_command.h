@@ -11,6 +11,8 @@
 #include "console/features/restart/outage_hold.h"
 #include "console/features/restart/restart_plan.h"
 
+/* Parses --node-timeout into an int64_t of milliseconds; see parameter.parse. */
+const char *restart_command_parse_timeout(void *member, const char *word);
 /* Returns ERR_INVALID, and sets `text`, if `command` would be the same for every node. */
 enum err restart_command_check(const char *command, struct err_text *text);
 /* Returns true, and appends the reason to `why`, if the node's host name cannot be passed on. */

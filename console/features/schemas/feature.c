@@ -44,9 +44,16 @@ static const struct action_ops *const actions[] = {
     nullptr,
 };
 
+static const struct parameter options[] = {
+    {"schema-registry", 0, "URL", .setting = "schema.registry.url", .is_general = true,
+     .position = 70},
+    {.name = nullptr},
+};
+
 const struct feature feature_schemas = {
     .name = "schemas",
     .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+        &(const struct feature_grammar){
+            .nouns = nouns, .commands = commands, .aliases = aliases, .options = options},
     .actions = actions,
 };

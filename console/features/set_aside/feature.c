@@ -2,6 +2,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/set_aside/kinds.h"
 
 static const struct command_noun nouns[] = {
@@ -15,8 +16,9 @@ static const struct command commands[] = {
     {"set-aside consume", "ID [topic=TOPIC] [broker=BROKER]",
      "print an item's records; aborted ones, and those whose outcome is not in the item, are "
      "marked. Exits with 1 if part of it was not read",
-     .run = print_item_records_run, .options = "limit committed no-decode " COMMAND_PROTO_OPTIONS,
-     .formats = "csv raw", .example = "5f0c21ab --format json"},
+     .run = print_item_records_run, .shared_parameters = record_options_parameters,
+     .options = "limit committed no-decode " RECORD_PROTO_OPTIONS, .formats = "csv raw",
+     .example = "5f0c21ab --format json"},
     {"set-aside purge", "ID|topic=TOPIC|broker=BROKER...",
      "erase these items, or all those of a topic or broker, and wait until they are gone",
      .action = &action_set_aside_purge,

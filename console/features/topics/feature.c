@@ -1,8 +1,8 @@
-#include "console/core/app/options.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/views/view.h"
 #include "console/features/topics/bulk_delete.h"
+#include "console/features/topics/commands.h"
 #include "console/features/topics/kinds.h"
 
 static const struct command_noun nouns[] = {
@@ -15,8 +15,7 @@ static const struct command commands[] = {
      .common = "list the topics", .position = 10},
     {"topic create", "NAME [PARTITIONS [REPLICAS]] [KEY=VALUE]...",
      "create a topic; omitted values are the cluster's defaults", .action = &action_topic_create,
-     .prepare = options_merge_new_topic, .options = "partitions replication-factor config",
-     .example = "orders 6 3 retention.ms=7d", .position = 100},
+     .prepare = topic_create_prepare, .example = "orders 6 3 retention.ms=7d", .position = 100},
     {"topic alter --partitions", "TOPIC TOTAL", "increase a topic's partition count to TOTAL",
      .action = &action_topic_grow, .confirm = "TOPIC",
      .example = "orders --partitions 12 --confirm orders", .option_has_value = true,
@@ -34,18 +33,17 @@ static const struct command commands[] = {
     {"topic undelete", "HELD-TOPIC...",
      "bring back held topics with their settings and group offsets; give a name, a topic id or a "
      "pattern such as 'app-*'",
-     .action = &action_topic_undelete, .options = "as replace allow-loss",
+     .action = &action_topic_undelete,
      .confirm = "NAME with --replace, cluster to replace several, or access if --as adds readers",
      .example = "orders"},
     {"topic undelete --strays", "NAME...",
      "after the loss of all metadata, recreate topics and group offsets from the brokers' strays; "
      "NAME may be a topic id or a pattern",
-     .action = &action_topic_adopt, .options = "allow-loss no-groups", .example = "'*' --dry-run"},
+     .action = &action_topic_adopt, .example = "'*' --dry-run"},
     {"topic purge", "NAME",
      "erase all deleted topics of this name and their restore points, and wait for every broker; "
      "NAME may be the id of one",
-     .action = &action_topic_purge, .options = "unheld", .confirm = "NAME",
-     .example = "orders --confirm orders"},
+     .action = &action_topic_purge, .confirm = "NAME", .example = "orders --confirm orders"},
     {.name = nullptr},
 };
 

@@ -3,6 +3,7 @@
 
 #include "common/wire/messages/alter_deleted_topic.h"
 #include "console/core/engine/action_ops.h"
+#include "console/core/text/shared_options.h"
 
 struct list_deleted_topics_response;
 struct list_deleted_topics_response_topic;
@@ -23,3 +24,6 @@ char *held_topics_describe(const struct list_deleted_topics_response_topic *t, c
 void held_topics_format_row(const struct action_row *row, char out[TEXT_MAX]);
 /* Sends `request` for the topic of each row in turn. */
 void held_topics_send(struct admin_request *r, struct alter_deleted_topic_request request);
+
+#define OPTION_ALLOW_LOSS                                                                          \
+    "allow-loss", 0, nullptr, "continue even if replicas are lost", .position = 710

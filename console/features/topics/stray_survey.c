@@ -77,9 +77,9 @@ bool stray_survey_matches(const struct stray_topic *topic, const char *word)
 /* The `count` topics have the same name. A topic id overrides a name or a pattern. */
 static void select_among(struct stray_topic *topics, int count, const struct action_spec *spec)
 {
-    const struct stray_names *names = spec->data;
+    const struct word_list *names = &stray_selection_of(spec)->names;
     if (topics->role == STRAY_ROLE_REMOTE ||
-        (topics->role == STRAY_ROLE_GROUPS && spec->restore.skips_groups)) {
+        (topics->role == STRAY_ROLE_GROUPS && stray_selection_of(spec)->skips_groups)) {
         return;
     }
     int selected = 0;

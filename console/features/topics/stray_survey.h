@@ -4,7 +4,9 @@
 
 #include "common/wire/adoption.h"
 #include "common/wire/messages/list_adoptable.h"
+#include "console/core/engine/action.h"
 #include "console/core/engine/action_query.h"
+#include "console/core/text/parameter.h"
 
 enum stray_role {
     STRAY_ROLE_TOPIC,
@@ -13,10 +15,17 @@ enum stray_role {
     STRAY_ROLE_REMOTE        /* the metadata of remote segments, which is not used */
 };
 
-struct stray_names {
-    const char **items; /* names, patterns and topic ids */
-    int count;
+/* The data of `topic undelete --strays`. */
+struct stray_selection {
+    struct word_list names; /* names, patterns and topic ids */
+    bool allows_loss;
+    bool skips_groups;
 };
+
+static inline const struct stray_selection *stray_selection_of(const struct action_spec *spec)
+{
+    return spec->data;
+}
 
 struct surveyed_replica {
     struct list_adoptable_response_stray is;

@@ -11,18 +11,21 @@
 #include "common/wire/messages/adopt_topic.h"
 #include "console/client/admin/call.h"
 #include "console/core/engine/action_ops.h"
+#include "console/features/topics/held_topics.h"
 #include "console/features/topics/kinds.h"
 #include "console/features/topics/stray_survey.h"
 
 enum { USUAL_REPLICATION_FACTOR = 3, ONLINE_TIMEOUT_MS = 50000, LISTED_PARTITIONS_MAX = 20 };
 
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct stray_selection, names)},
+    {OPTION_NO_GROUPS, STORED_IN(struct stray_selection, skips_groups)},
+    {OPTION_ALLOW_LOSS, STORED_IN(struct stray_selection, allows_loss)},
+    {.name = nullptr},
+};
+
 static enum err parse(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    struct stray_names *names = spec->data;
-    ITEMS_NEW(&spec->arena, *names, spec->arg_count);
-    for (int i = 0; i < spec->arg_count; i++) {
-        names->items[i] = arena_strdup(&spec->arena, spec->args[i]);
-    }
     spec->extra_timeout_ms = ONLINE_TIMEOUT_MS;
     return ERR_NONE;
 }
@@ -191,7 +194,8 @@ static bool review_brokers(struct action_plan *plan, const struct action_spec *s
     text_add(searched, "start any that is missing, since it may have the best copy; searched:");
     FOR_EACH_ITEM(broker, s->brokers) {
         const struct list_adoptable_response *listing = broker->listing;
-        if ((listing == NULL || listing->has_offline_dir) && !spec->restore.allows_loss) {
+        if ((listing == NULL || listing->has_offline_dir) &&
+            !stray_selection_of(spec)->allows_loss) {
             REFUSE(plan,
                    "Broker %d %s, and may have the best copy of a partition. Bring it back, or "
                    "add --allow-loss.",
@@ -209,7 +213,7 @@ static bool review_brokers(struct action_plan *plan, const struct action_spec *s
                     "could be taken for duplicates; stop the producers now, and give transactional "
                     "ones new ids");
     }
-    if (s->has_damaged_outcomes && !spec->restore.allows_loss) {
+    if (s->has_damaged_outcomes && !stray_selection_of(spec)->allows_loss) {
         REFUSE(plan, "The old __transaction_state is damaged, so a committed transaction may be "
                      "aborted. Review the transactions, and add --allow-loss.");
     }
@@ -250,7 +254,7 @@ static void describe_losses(struct action_plan *plan, const struct stray_survey 
 static bool check_names(const struct action_spec *spec, const struct model *m,
                         struct err_text *text)
 {
-    const struct stray_names *names = spec->data;
+    const struct word_list *names = &stray_selection_of(spec)->names;
     const struct stray_survey *s = spec->queried;
     FOR_EACH_ITEM(word, *names) {
         bool is_live =
@@ -366,7 +370,8 @@ static void format_success(UNUSED const struct action *a, char headline[TEXT_MAX
 
 const struct action_ops action_topic_adopt = {
     .name = "topic-adopt",
-    .data_size = sizeof(struct stray_names),
+    .data_size = sizeof(struct stray_selection),
+    .parameters = parameters,
     .parse = parse,
     .reads.query = stray_survey_query,
     .reads.store = true,

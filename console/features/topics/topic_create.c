@@ -2,38 +2,81 @@
 
 #include "console/client/admin/configs.h"
 #include "console/client/admin/topics.h"
+#include "console/core/app/options.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/early_response.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/state_topics.h"
+#include "console/core/text/shared_options.h"
 #include "console/features/settings/config_list.h"
+#include "console/features/settings/resource_requests.h"
+#include "console/features/topics/commands.h"
 #include "console/features/topics/kinds.h"
+
+struct creation {
+    struct resource_change topic; /* It comes first, because the other operations read only it. */
+    const char *partitions;       /* These two are NULL for the cluster's default. */
+    const char *replicas;
+    struct word_list configs;
+};
+
+static const struct parameter parameters[] = {
+    {"partitions", 'p', "COUNT", "the number of partitions", STORED_IN(struct creation, partitions),
+     .at_prompt = true, .position = 930},
+    {OPTION_REPLICATION_FACTOR, STORED_IN(struct creation, replicas)},
+    {OPTION_CONFIG, STORED_IN(struct creation, configs)},
+    {.name = nullptr},
+};
+
+/* Returns the number of arguments before the first KEY=VALUE, at most 2. */
+static int count_numbers(const char *const words[], int count)
+{
+    int numbers = 0;
+    while (numbers < MIN(count, 2) && strchr(words[numbers], '=') == NULL) {
+        numbers++;
+    }
+    return numbers;
+}
+
+enum err topic_create_prepare(struct options *o, struct err_text *text)
+{
+    const struct creation *c = o->own;
+    int numbers = count_numbers(o->words + 1, o->word_count - 1);
+    const char *repeated = numbers > 0 && c->partitions != NULL ? "partitions"
+                           : numbers > 1 && c->replicas != NULL ? "replicas"
+                                                                : NULL;
+    return repeated == NULL ? ERR_NONE
+                            : ERR_FAIL(text, ERR_INVALID,
+                                       "topic create: the number of %s is given twice", repeated);
+}
 
 static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,
                         struct err_text *text)
 {
     *out = -1;
-    return strcmp(word, "-1") == 0 ||
+    return word == NULL || strcmp(word, "-1") == 0 ||
            action_parse_number(word, what, 1, max, out, text) == ERR_NONE;
 }
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    struct resource_change *t = spec->data;
-    int first_config = 1;
-    while (first_config < spec->arg_count && first_config < 3 &&
-           strchr(spec->args[first_config], '=') == NULL) {
-        first_config++;
-    }
-    if (action_spec_set_topic(spec, spec->args[0], text) != ERR_NONE ||
-        !parse_count(first_config > 1 ? spec->args[1] : "-1", "a partition count",
+    struct creation *c = spec->data;
+    struct resource_change *t = &c->topic;
+    int numbers = count_numbers(spec->args, spec->arg_count);
+    if (!parse_count(numbers > 0 ? spec->args[0] : c->partitions, "a partition count",
                      ACTION_MAX_PARTITIONS, &t->partitions, text) ||
-        !parse_count(first_config > 2 ? spec->args[2] : "-1", "a replication factor", 100,
+        !parse_count(numbers > 1 ? spec->args[1] : c->replicas, "a replication factor", 100,
                      &t->replicas, text)) {
         return ERR_INVALID;
     }
-    return config_list_parse(&t->configs, &spec->arena, spec->args + first_config,
-                             spec->arg_count - first_config, false, text);
+    struct word_list configs = {};
+    FOR_EACH(word, spec->args + numbers, spec->arg_count - numbers) {
+        *PUSH_ITEM(&spec->arena, configs) = *word;
+    }
+    FOR_EACH_ITEM(word, c->configs) {
+        *PUSH_ITEM(&spec->arena, configs) = *word;
+    }
+    return config_list_parse(&t->configs, &spec->arena, configs.items, configs.count, false, text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -159,7 +202,9 @@ static enum err resolve(struct action_spec *spec, UNUSED const struct model *m,
 
 const struct action_ops action_topic_create = {
     .name = "topic-create",
-    .data_size = sizeof(struct resource_change),
+    .data_size = sizeof(struct creation),
+    .arguments = {action_spec_set_topic},
+    .parameters = parameters,
     .parse = parse,
     .resolve = resolve,
     .reads.poll_scope = poll_scope,

@@ -8,6 +8,16 @@
 
 enum { PURGE_TIMEOUT_MS = 60000 };
 
+struct purge {
+    bool purges_unheld;
+};
+
+static const struct parameter parameters[] = {
+    {"unheld", 0, nullptr, "erase the remains of a deleted topic that the cluster no longer lists",
+     STORED_IN(struct purge, purges_unheld), .position = 720},
+    {.name = nullptr},
+};
+
 static bool is_selected(const struct list_deleted_topics_response_topic *t, const char *word)
 {
     return !t->is_purged &&
@@ -83,7 +93,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
             add_deleted(plan, t);
         }
     }
-    if (plan->row_count == 0 && spec->restore.purges_unheld) {
+    if (plan->row_count == 0 && ((const struct purge *)spec->data)->purges_unheld) {
         struct uuid id;
         action_resource_row(plan, spec->topic, "whatever the brokers have left of it", NULL)
             ->topic_id = uuid_parse(spec->topic, &id) ? id : uuid_zero();
@@ -176,7 +186,9 @@ static enum batch_step await_brokers(struct action *a, const struct model *m, ch
 
 const struct action_ops action_topic_purge = {
     .name = "topic-purge",
+    .data_size = sizeof(struct purge),
     .arguments = {action_spec_set_topic},
+    .parameters = parameters,
     .reads.query = held_topics_query,
     .plan = plan_purge,
     .preview.row = held_topics_format_row,

@@ -14,19 +14,30 @@
 
 typedef struct list_deleted_topics_response_topic deleted_topic;
 
-/* Names, patterns and topic ids. */
-struct selection {
-    const char **items;
-    int count;
+struct undeletion {
+    struct word_list words; /* Names, topic ids and patterns. */
+    const char *new_name;
+    bool replaces;
+    bool allows_loss;
 };
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct undeletion, words)},
+    {OPTION_AS, STORED_IN(struct undeletion, new_name)},
+    {"replace", 0, nullptr, "delete a topic that has taken the name",
+     STORED_IN(struct undeletion, replaces), .position = 700},
+    {OPTION_ALLOW_LOSS, STORED_IN(struct undeletion, allows_loss)},
+    {.name = nullptr},
+};
+
+static const struct undeletion *undeletion_of(const struct action_spec *spec)
+{
+    return spec->data;
+}
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    struct selection *words = spec->data;
-    ITEMS_NEW(&spec->arena, *words, spec->arg_count);
-    for (int i = 0; i < words->count; i++) {
-        words->items[i] = arena_strdup(&spec->arena, spec->args[i]);
-    }
+    const struct word_list *words = &undeletion_of(spec)->words;
     bool is_one_topic = words->count == 1 && strpbrk(words->items[0], "*?[") == NULL;
     return is_one_topic ? action_spec_set_topic(spec, words->items[0], text) : ERR_NONE;
 }
@@ -58,11 +69,11 @@ static void describe_new_readers(struct action_plan *plan, const struct model *m
 static const char *find_obstacle(const struct action_spec *spec, const deleted_topic *t,
                                  bool is_taken)
 {
-    if (is_taken && !spec->restore.replaces) {
+    if (is_taken && !undeletion_of(spec)->replaces) {
         return "another topic has taken the name; use `topic undelete` with --as NAME to keep "
                "both, or with --replace to delete it";
     }
-    return t->lost_partition_count > 0 && !spec->restore.allows_loss
+    return t->lost_partition_count > 0 && !undeletion_of(spec)->allows_loss
                ? "to do without the lost partitions, use `topic undelete` with --allow-loss"
                : NULL;
 }
@@ -71,7 +82,7 @@ static void add_topic(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, const deleted_topic *t, bool is_only_topic)
 {
     const char *old_name = wire_str_dup(&plan->arena, t->name);
-    const char *name = text_or(spec->restore.new_name, old_name);
+    const char *name = text_or(undeletion_of(spec)->new_name, old_name);
     bool is_taken = model_find_topic(m, name) != NULL;
     const char *obstacle = find_obstacle(spec, t, is_taken);
     if (obstacle != NULL && !is_only_topic) {
@@ -164,7 +175,7 @@ static void conclude(struct action_plan *plan, const struct action_spec *spec,
         PLAN_NOTE(plan, "A topic that has taken the name will be deleted and held. To keep both, "
                         "use --as NAME instead.");
     }
-    if (spec->restore.allows_loss &&
+    if (undeletion_of(spec)->allows_loss &&
         ARRAY_ANY(t, chosen->items, chosen->count, t->lost_partition_count > 0)) {
         PLAN_NOTE(plan,
                   "The lost partitions stay offline until you run `partition elect --unclean`.");
@@ -180,7 +191,7 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, struct err_text *text)
 {
     const struct list_deleted_topics_response *held = spec->queried;
-    const struct selection *words = spec->data;
+    const struct word_list *words = &undeletion_of(spec)->words;
     struct chosen_topics chosen = {0};
     ITEMS_RESERVE(&plan->arena, chosen, held->topics.count);
     if (spec->undo ? !choose_journaled(&chosen, plan, spec, text)
@@ -191,7 +202,7 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
     if (chosen.count == 1) {
         text_add(plan->title, "Undelete topic %s",
                  TEXT_SAFE(wire_str_dup(&plan->arena, chosen.items->name)));
-    } else if (spec->restore.new_name == NULL) {
+    } else if (undeletion_of(spec)->new_name == NULL) {
         text_add(plan->title, "Undelete %d topics", chosen.count);
     } else {
         return ERR_FAIL(text, false, "--as needs one topic, but %d match; name one", chosen.count);
@@ -206,7 +217,7 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
 
 static void send_undeletes(struct admin_request *r, const struct action *a)
 {
-    const struct restore_options *options = &a->spec.restore;
+    const struct undeletion *options = a->spec.data;
     struct alter_deleted_topic_request body = {.replace = options->replaces,
                                                .allow_lost = options->allows_loss,
                                                .new_name =
@@ -233,7 +244,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_topic_undelete = {
     .name = "topic-undelete",
-    .data_size = sizeof(struct selection),
+    .data_size = sizeof(struct undeletion),
+    .parameters = parameters,
     .parse = parse,
     .reads.needs.parts = 1u << MODEL_ACLS,
     .reads.query = held_topics_query,

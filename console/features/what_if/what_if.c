@@ -201,6 +201,7 @@ static int fail(const char *message)
 
 static int report(const struct options *o, const struct model *m, struct arena *arena)
 {
+    const struct what_if_options *given = o->own;
     static const int statuses[] = {[OUTAGE_SAFE] = CHECK_OK,
                                    [OUTAGE_UNKNOWN] = CHECK_UNKNOWN,
                                    [OUTAGE_UNSAFE] = CHECK_CRITICAL};
@@ -210,14 +211,14 @@ static int report(const struct options *o, const struct model *m, struct arena *
     if (metadata->read_ms == 0 && metadata->error != NULL) {
         return fail(metadata->error);
     }
-    if (outage_select(m, o->rack, o->brokers, arena, &outage, &text) != ERR_NONE) {
+    if (outage_select(m, given->rack, given->brokers, arena, &outage, &text) != ERR_NONE) {
         return fail(text.text);
     }
     struct outage_report r = outage_report_of(&outage, arena);
     const char *options = print_connection_options(&o->target, arena);
     if (o->format == FORMAT_JSON) {
         json_text_print_new(json_report(&r, options, arena), stdout);
-    } else if (o->prints_commands) {
+    } else if (given->prints_commands) {
         print_commands(&r, options, arena);
     } else {
         print_table(&r, options, arena);
@@ -227,12 +228,13 @@ static int report(const struct options *o, const struct model *m, struct arena *
 
 enum err what_if_prepare(struct options *o, struct err_text *text)
 {
-    if (o->rack == NULL && o->brokers == NULL) {
+    const struct what_if_options *given = o->own;
+    if (given->rack == NULL && given->brokers == NULL) {
         err_set(text, "cluster what-if needs the nodes that fail: --rack RACK or --broker ID,...");
         return ERR_INVALID;
     }
     err_set(text, "--commands cannot be combined with --format json, which has the commands too");
-    return o->prints_commands && o->format == FORMAT_JSON ? ERR_INVALID : ERR_NONE;
+    return given->prints_commands && o->format == FORMAT_JSON ? ERR_INVALID : ERR_NONE;
 }
 
 int what_if_run(const struct options *o)

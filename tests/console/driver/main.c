@@ -96,9 +96,10 @@ int driver_app_run(struct options *o, char next[APP_NEXT_BYTES])
 
 static int parse_only(int argc, char **argv)
 {
+    LOCAL_ARENA(arena);
     struct options options;
     struct err_text why;
-    if (options_parse(argc, argv, &options, &why) != ERR_NONE) {
+    if (options_parse(argc, argv, &arena, &options, &why) != ERR_NONE) {
         PRINT_ERROR("%s", why.text);
         return 2;
     }

@@ -144,21 +144,22 @@ static int run_command(const char *command)
     char *words[16];
     char *rest = NULL;
     int count = 0;
+    LOCAL_ARENA(arena);
     struct options o;
     struct err_text text;
     snprintf(line, sizeof line, "barnabas -b " BOOTSTRAP " %s", command);
     while ((words[count] = strtok_r(count == 0 ? line : NULL, " ", &rest)) != NULL) {
         count++;
     }
-    assert_int_equal(options_parse(count, words, &o, &text), ERR_NONE);
+    assert_int_equal(options_parse(count, words, &arena, &o, &text), ERR_NONE);
     FILE *errors = stderr;
     output[0] = '\0';
     stdout = stderr = fmemopen(output, sizeof output - 1, "w");
-    int status = o.check ? health_check_run(&o) : print_view_run(&o);
+    int status = options_is_check(&o) ? health_check_run(&o) : print_view_run(&o);
     fclose(stdout);
     stdout = terminal;
     stderr = errors;
-    if (seed_count == 1 && o.check) {
+    if (seed_count == 1 && options_is_check(&o)) {
         report(command, output);
     }
     return status;

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+static struct arena arena;
 static struct options options;
 static struct err_text error;
 
@@ -30,7 +31,8 @@ static enum err parse(const char *arguments)
          w = strtok_r(NULL, *rest == '\'' ? "'" : " ", &rest)) {
         argv[argc++] = w;
     }
-    return options_parse(argc, argv, &options, &error);
+    arena_free(&arena);
+    return options_parse(argc, argv, &arena, &options, &error);
 }
 
 static void test_negative_numbers_are_operands(void **state)
@@ -121,7 +123,7 @@ static void test_a_mistaken_check_is_still_a_check(void **state)
                                         "cluster check --migration --timeout x"};
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         assert_int_equal(parse(lines[i]), ERR_INVALID);
-        assert_true(options.check);
+        assert_true(options_is_check(&options));
     }
 }
 
@@ -179,8 +181,12 @@ static void test_every_row_is_well_formed(void **state)
         for (const char *s = c->options; s != NULL && *s != '\0'; s++) {
             listed += *s == ' ';
         }
-        for (const struct option_row *row = options_table(); row->name != NULL; row++) {
-            listed -= command_list_contains(c->options, row->name);
+        PARAMETERS_EACH(row, command_table()->options) {
+            bool is_named = command_list_contains(c->options, row->name);
+            listed -= is_named;
+            /* Otherwise the value would be stored in another command's struct. */
+            assert_true(!is_named || row->member.struct_size == 0 ||
+                        parameter_find(c->shared_parameters, row->name) != NULL);
         }
         assert_int_equal(listed, 0);
     }

@@ -12,6 +12,7 @@
 #include "console/base/time_format.h"
 #include "console/client/admin_client.h"
 #include "console/core/app/command_table.h"
+#include "console/core/app/interactive/console_options.h"
 #include "console/core/app/interactive/export_table.h"
 #include "console/core/app/interactive/multi_cluster_monitor.h"
 #include "console/core/app/interactive/recording_playback.h"
@@ -495,7 +496,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
                                     .ctx = app};
         record_session_start(&app->records, &app->session.loop);
         if (app->playback.folder != NULL && !o->no_recording) {
-            app->recorder = recorder_new(app->playback.folder, o->redact);
+            app->recorder = recorder_new(app->playback.folder, console_options_of(o)->redacts);
         }
     }
     return e;
@@ -529,7 +530,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     load_context_names(&app->ui);
     app->target = o->target;
     apply_restrictions(app, NULL);
-    app->ui.display = o->display;
+    app->ui.display = console_options_of(o)->display;
     app->ui.target = &o->target;
     ui_view(&app->ui)->overview.from_ms = app->from_ms;
     app->ui.command_config = o->target.command_config;
@@ -551,7 +552,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     }
     ASSERT(app->shutting_down);
     snprintf(next, APP_NEXT_BYTES, "%s", app->ui.switch_to);
-    o->display = app->ui.display;
+    console_options_of(o)->display = app->ui.display;
     record_editor_free(app->editor);
     screen_close(app->screen);
     ui_free(&app->ui);
@@ -563,7 +564,8 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
 /* Applies --from and --sample. Call it before the screen is opened, because it may print. */
 static enum err prepare_first_frame(struct app *app, struct options *o, struct err_text *text)
 {
-    if (o->records.from != NULL && !time_parse(o->records.from, clock_ms(), &app->from_ms)) {
+    if (console_options_of(o)->from != NULL &&
+        !time_parse(console_options_of(o)->from, clock_ms(), &app->from_ms)) {
         return ERR_FAIL(text, ERR_INVALID, "--from expects a time: " TIME_FORMAT_USAGE);
     }
     if (!o->has_default_sample && o->sample_ms > 0 && o->replay == NULL && isatty(STDERR_FILENO)) {
@@ -598,7 +600,7 @@ int app_run_with_driver(struct options *o, const struct app_driver *driver,
     struct err_text text;
     session_open(&app.session, &events, &app);
     app.playback.folder = playback_folder();
-    if (options_load_display(o, &text) != ERR_NONE ||
+    if (console_options_load_display(o->own, &text) != ERR_NONE ||
         prepare_first_frame(&app, o, &text) != ERR_NONE ||
         (driver->start != NULL && driver->start(&app.session.loop, o, &text) != ERR_NONE) ||
         open_cluster(&app, o, &text) != ERR_NONE || open_screen(&app, &notice, &text) != ERR_NONE) {

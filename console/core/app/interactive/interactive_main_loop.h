@@ -7,7 +7,8 @@ enum { APP_NEXT_BYTES = 64 };
 
 /* Runs the console until the user quits. If the user chose to switch clusters, `next` receives that
  * cluster's name in console.ini; otherwise "". Returns the exit status: 0 on success, 1 if the
- * terminal was lost, or 2 if startup failed. o->display receives the user's changes. */
+ * terminal was lost, or 2 if startup failed. The display in o->own receives the user's
+ * changes. */
 int app_run(struct options *o, char next[APP_NEXT_BYTES]);
 
 struct uv_loop_s;

@@ -40,7 +40,8 @@ struct once {
     const struct options *options;
     once_duration *duration_ms;
     uint64_t began_ms;
-    bool announced; /* The user has been told about the wait. */
+    bool announced;
+    bool polls_at_once; /* The user has been told about the wait. */
     struct session session;
     bool rejected; /* True if authentication failed, so retrying is pointless. */
     /* For --watch: prints a snapshot, and returns false to end the command. May be NULL. */
@@ -86,13 +87,13 @@ static void report_gaps(const struct gaps *gaps)
 
 enum err print_view_prepare_details(struct options *o, UNUSED struct err_text *text)
 {
-    o->details = true;
+    o->list.has_details = true;
     return ERR_NONE;
 }
 
 static bool describes_topic(const struct options *o)
 {
-    return o->details && view_ops_of(o->view)->rows == OBJECT_PARTITION;
+    return o->list.has_details && view_ops_of(o->view)->rows == OBJECT_PARTITION;
 }
 
 static void print_overrides(const struct model_settings *s, FILE *to)
@@ -125,7 +126,8 @@ static void print_text(struct view *v, const struct options *o, const struct gap
     if (v->keys != NULL) {
         partition_print_keys(v, to);
     }
-    for (size_t i = 0; o->details && ops->rows == OBJECT_GROUP && i < v->table.shown_count; i++) {
+    for (size_t i = 0; o->list.has_details && ops->rows == OBJECT_GROUP && i < v->table.shown_count;
+         i++) {
         const char *name = v->table.rows[v->table.shown[i]].id.name;
         struct view_target group = VIEW_TARGET(VIEW_GROUP, .group = name);
         fprintf(to, "\ngroup %s\n", TEXT_SAFE(name));
@@ -199,7 +201,7 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
 
 enum err once_prepare_group_list(struct options *o, UNUSED struct err_text *text)
 {
-    if (o->sample_ms < 0 && o->format == FORMAT_TABLE && !o->details) {
+    if (o->sample_ms < 0 && o->format == FORMAT_TABLE && !o->list.has_details) {
         o->sample_ms = 0;
     }
     return ERR_NONE;
@@ -241,7 +243,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     if (m->quorum.unanswered_ms != 0) {
         return once_quorum_wait_ms(o, m);
     }
-    bool shows_status = o->check || listing_of(o->view)->shows_group_status;
+    bool shows_status = options_is_check(o) || listing_of(o->view)->shows_group_status;
     bool lists_transactions = m->parts[MODEL_TRANSACTIONS].read_ms != 0;
     if ((shows_status || lists_transactions) && transactions_count(m, TRANSACTION_SUSPECT) > 0) {
         return o->sample_ms;
@@ -249,7 +251,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     if (!shows_status) {
         return 0;
     }
-    bool rates = group != NULL && !o->check;
+    bool rates = group != NULL && !options_is_check(o);
     FOR_EACH(g, m->groups, m->group_count) {
         if (group == NULL && g->muted) {
             continue;
@@ -258,7 +260,8 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
             needed_ms = MAX(needed_ms, group_sample_ms(o, g, rates));
         }
         /* Some partitions without a member are a problem only if their lag grows. */
-        if (group == NULL && (o->check || view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
+        if (group == NULL &&
+            (options_is_check(o) || view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
             g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING) {
             needed_ms = MAX(needed_ms, MIN(o->sample_ms, GROWTH_SAMPLE_MS));
         }
@@ -266,12 +269,12 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     return needed_ms;
 }
 
-int64_t once_broker_sampling_ms(const struct options *o, const struct model *m)
+int64_t once_broker_sampling_ms(const struct options *o, const struct model *m, bool measures_all)
 {
     FOR_EACH(b, m->brokers, m->broker_count) {
         /* The first poll only connects, and a broker that is often frozen may have passed it. */
         bool is_unmeasured =
-            !o->wait_healthy && m->taken_ms == m->first_ms && model_broker_responds(m, b->id);
+            measures_all && m->taken_ms == m->first_ms && model_broker_responds(m, b->id);
         if (is_unmeasured || broker_needs_samples(m, b)) {
             return o->sample_ms;
         }
@@ -293,7 +296,7 @@ static int64_t view_duration_ms(const struct options *o, const struct model *m)
     }
     if ((view_ops_of(o->view)->rows == OBJECT_BROKER ||
          view_ops_of(o->view)->object == OBJECT_CLUSTER) &&
-        !model_quorum_is_lost(m) && once_broker_sampling_ms(o, m) > 0) {
+        !model_quorum_is_lost(m) && once_broker_sampling_ms(o, m, true) > 0) {
         return MAX(o->sample_ms, once_sampling_ms(o, m, NULL));
     }
     return once_sampling_ms(o, m,
@@ -377,7 +380,7 @@ static void continue_or_stop(struct once *o)
                     (long long)(left_ms / 1000));
     }
     session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS + allowance_ms(o));
-    if (o->options->check_broker != MODEL_NO_BROKER ||
+    if (o->polls_at_once ||
         (o->duration_ms == once_quorum_wait_ms && links_any_undecided(o->session.model))) {
         poll_now(o->session.poll);
     }
@@ -425,7 +428,7 @@ static const char *advice_for_failed_check(const struct once *o)
 static void format_poll_error(const struct once *o, const struct options *options,
                               char why[ONCE_ERROR_BYTES])
 {
-    const char *advice = options->check ? advice_for_failed_check(o) : "";
+    const char *advice = options_is_check(options) ? advice_for_failed_check(o) : "";
     if (o->rejected) {
         snprintf(why, ONCE_ERROR_BYTES, "%s%s", TEXT_SAFE(o->session.poll_error), advice);
         return;
@@ -473,8 +476,8 @@ static int run_poller(struct once *o, struct poll_scope *scope, const struct mod
     session_open(&o->session, &events, o);
     /* A slow broker is what a report of health is about, so it must not delay one. */
     bool reports_health =
-        options->check || (options->command != NULL && options->command->view != NULL &&
-                           options->command->view->object == OBJECT_CLUSTER);
+        options_is_check(options) || (options->command != NULL && options->command->view != NULL &&
+                                      options->command->view->object == OBJECT_CLUSTER);
     int64_t stage_ms = options_stage_ms(options);
     if (session_start_poller(&o->session, &options->target,
                              reports_health ? MIN(stage_ms, POLL_STAGE_MS) : stage_ms,
@@ -487,6 +490,9 @@ static int run_poller(struct once *o, struct poll_scope *scope, const struct mod
     o->began_ms = uv_now(&o->session.loop);
     session_set_deadline(&o->session, options->timeout_ms);
     poll_set_interval(o->session.poll, POLL_MIN_GAP_MS);
+    /* A deployment script waits for the verdict on one broker. */
+    o->polls_at_once = scope->restart_safety && o->duration_ms != once_quorum_wait_ms;
+    bool is_of_cluster = scope->everything;
     scope->standard_apis = options->target.standard_apis;
     bool shows_service = (scope->parts & services_parts()) != 0;
     scope->services = services_are_configured(scope->services, NULL, NULL) ? scope->services : NULL;
@@ -499,7 +505,7 @@ static int run_poller(struct once *o, struct poll_scope *scope, const struct mod
     if (poll_services(o->session.poll) != NULL && (*m != NULL || shows_service)) {
         *m = add_service_results(o, *m,
                                  shows_service ||
-                                     (options->check && options->check_group == NULL &&
+                                     (options_is_check(options) && is_of_cluster &&
                                       model_evaluate_health(*m) != MODEL_HEALTH_CRITICAL));
     }
     change_notices_free(&notices);
@@ -639,40 +645,14 @@ static bool add_service_scope(const struct options *o, struct poll_scope *scope,
     return !shows_service || services_are_configured(scope->services, scope->service_subject, text);
 }
 
-bool print_view_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
-                              struct err_text *text)
-{
-    const struct record_options *r = &o->records;
-    if ((r->from != NULL && !time_parse(r->from, now_ms, &to->events.from_ms)) ||
-        (r->to != NULL && !time_parse(r->to, now_ms, &to->events.to_ms))) {
-        return ERR_FAIL(text, false, "--from and --to expect a time: " TIME_FORMAT_USAGE);
-    }
-    if (r->to != NULL && to->events.to_ms <= to->events.from_ms) {
-        return ERR_FAIL(text, false, "--to must be later than --from");
-    }
-    if ((o->topic != NULL) + (o->group != NULL) + (o->brokers != NULL) > 1) {
-        return ERR_FAIL(text, false, "use only one of --broker, --topic and --group");
-    }
-    if (o->user != NULL && (o->user[0] == '\0' || strlen(o->user) > TIMELINE_USER_MAX_BYTES ||
-                            strchr(o->user, '\n') != NULL)) {
-        return ERR_FAIL(text, false, "--user expects a name of 1 to %d bytes, or *",
-                        TIMELINE_USER_MAX_BYTES);
-    }
-    to->events.user = o->user;
-    to->topic = o->topic;
-    to->partition = ANY_PARTITION;
-    to->group = o->group;
-    return o->brokers == NULL || command_parse_broker(o->brokers, &to->broker, text);
-}
-
 static bool parse_target(const struct options *o, struct command_target *out, struct err_text *text)
 {
     if (!command_target_parse(out, o->command, o->words, o->word_count, text)) {
         return false;
     }
     out->view.events.rows = o->format == FORMAT_TABLE ? EVENT_ROWS_BOTH : EVENT_ROWS_EVENTS;
-    return view_ops_of(o->view)->source != SOURCE_HISTORY ||
-           print_view_select_events(o, clock_ms(), &out->view, text);
+    return o->command->limit_view == NULL ||
+           o->command->limit_view(o, clock_ms(), &out->view, text);
 }
 
 static unsigned printed_parts(const struct options *o)

@@ -30,8 +30,9 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
 /* Returns the time needed to tell whether the quorum is lost and which links work, or 0 if `m`
  * already shows it. */
 int64_t once_quorum_wait_ms(const struct options *o, const struct model *m);
-/* Returns the time needed to tell whether a broker is slow, or 0 if `m` already shows it. */
-int64_t once_broker_sampling_ms(const struct options *o, const struct model *m);
+/* Returns the time needed to tell whether a broker is slow, or 0 if `m` already shows it. With
+ * `measures_all`, even a broker that has answered the first poll in time is observed further. */
+int64_t once_broker_sampling_ms(const struct options *o, const struct model *m, bool measures_all);
 
 /* Polls the cluster for as long as `duration_ms` requires, or once if it is NULL. Gives up if no
  * poll succeeds within o->timeout_ms. `scope` selects the data to fetch; this function takes
@@ -45,8 +46,3 @@ int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
                        char why[ONCE_ERROR_BYTES]);
 /* Prints the header lines and the table of a loaded view. */
 void print_view_table(struct view *v, FILE *out);
-
-/* Narrows the events view `to` by --from, --to, --broker, --topic, --group and --user, whose
- * strings it borrows. Returns false and sets `text` if they are invalid. */
-bool print_view_select_events(const struct options *o, int64_t now_ms, struct view_target *to,
-                              struct err_text *text);

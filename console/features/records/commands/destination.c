@@ -3,6 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/base/clock.h"
 #include "console/client/admin/configs.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/records/scan/key_scan.h"
 #include "console/features/records/scan/record_producer.h"
 #include "console/features/records/scan/topic_client.h"
@@ -14,9 +15,9 @@ void destination_init(struct destination *d, struct session *session, const stru
                       struct record_producer *producer, int32_t partition, int64_t started_ms)
 {
     const struct topic_client *client = record_producer_client(producer);
-    *d = (struct destination){.options = &o->records,
+    *d = (struct destination){.options = record_options_of(o),
                               .client = client,
-                              .allows_expiry = o->restore.allows_expiry,
+                              .allows_expiry = record_options_of(o)->allows_expiry,
                               .partition_count =
                                   partition == ANY_PARTITION ? MAX(client->partition_count, 1) : 1,
                               .started_ms = started_ms};
@@ -26,7 +27,7 @@ void destination_init(struct destination *d, struct session *session, const stru
     struct admin admin = {session->client, &arena, .timeout_ms = o->timeout_ms};
     d->limits_error = topic_limits_read(
         admin_describe_resource(admin, CONFIG_RESOURCE_TOPIC, client->topic, NULL), &d->limits);
-    if (o->records.new_timestamps) {
+    if (record_options_of(o)->new_timestamps) {
         return;
     }
     record_producer_keep_timestamps(producer);

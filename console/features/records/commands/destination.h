@@ -3,6 +3,7 @@
 
 #include "console/core/app/options.h"
 #include "console/core/poller/session.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/records/scan/partitioner.h"
 #include "console/features/records/scan/topic_limits.h"
 

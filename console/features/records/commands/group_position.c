@@ -6,6 +6,7 @@
 #include "console/client/admin/groups.h"
 #include "console/client/admin_client.h"
 #include "console/core/change_journal/change_journal.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/records/commands/write_guard.h"
 #include "console/features/records/scan/topic_client.h"
 
@@ -27,7 +28,7 @@ static bool note_result(struct group_position *g, const struct admin_result *res
     g->error.text[0] = '\0';
     if (g->code != KAFKA_NONE) {
         err_set(&g->error, "cannot %s the offsets of group %.200s: %s", verb,
-                g->options->records.group,
+                record_options_of(g->options)->group,
                 result->error != ERR_NONE ? result->message
                 : g->code == KAFKA_UNKNOWN_MEMBER_ID
                     ? "the group has members; stop them, or choose another group"
@@ -55,7 +56,7 @@ bool group_position_open(struct group_position *g, const struct options *o, stru
     if (g->admin.invalid_address != NULL) {
         return ERR_FAIL(&g->error, false, "%s", g->admin.invalid_address);
     }
-    const struct admin_result *offsets = admin_fetch_offsets(g->admin, o->records.group);
+    const struct admin_result *offsets = admin_fetch_offsets(g->admin, record_options_of(o)->group);
     if (!note_result(g, offsets, "read") ||
         !write_guard_allows(o, admin_client_cluster_id(g->admin.client), &g->error)) {
         return false;
@@ -81,7 +82,7 @@ static bool commit(struct group_position *g, struct admin_partitions offsets, st
         LOCAL_ARENA(arena);
         struct admin admin = {g->admin.client, &arena, .timeout_ms = g->admin.timeout_ms};
         if (note_result(g,
-                        admin_commit_offsets(admin, g->options->records.group, offsets, &topic_id),
+                        admin_commit_offsets(admin, record_options_of(g->options)->group, offsets, &topic_id),
                         "commit")) {
             return true;
         }
@@ -99,7 +100,7 @@ static bool commit(struct group_position *g, struct admin_partitions offsets, st
 bool group_position_commit(struct group_position *g, const struct scanner *scanner, int count)
 {
     LOCAL_ARENA(arena);
-    const char *group = g->options->records.group;
+    const char *group = record_options_of(g->options)->group;
     struct admin_partitions offsets = {0};
     for (int i = 0; i < count; i++) {
         struct admin_partition p = {.topic = g->topic};

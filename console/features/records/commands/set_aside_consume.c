@@ -11,6 +11,8 @@
 #include "console/base/clock.h"
 #include "console/client/admin/call.h"
 #include "console/client/admin_client.h"
+#include "console/core/poller/session.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/records/commands/record_output.h"
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/scan/batch_reader.h"
@@ -114,12 +116,12 @@ static void print_record(struct item_consumer *c, struct message *m)
     if (c->omits_dirty && message_is_dirty(m)) {
         return;
     }
-    if (!c->options->records.no_decode) {
+    if (!record_options_of(c->options)->no_decode) {
         decode_field(c, m, MESSAGE_KEY);
         decode_field(c, m, MESSAGE_VALUE);
     }
     record_output_print(&c->output, m);
-    c->is_stopped = c->output.count == c->options->records.limit || ferror(stdout);
+    c->is_stopped = c->output.count == record_options_of(c->options)->limit || ferror(stdout);
 }
 
 static void print_page(struct item_consumer *c)
@@ -183,7 +185,7 @@ int set_aside_consume(const struct options *o, const struct set_aside_entry *ite
                             0},
         .decoder = record_decoder_new(o->target.settings, item->topic, o->timeout_ms),
         .output = {.to = stdout, .format = o->format, .is_terminal = isatty(STDOUT_FILENO)},
-        .omits_dirty = o->records.committed || o->format == FORMAT_RAW};
+        .omits_dirty = record_options_of(o)->committed || o->format == FORMAT_RAW};
     if (admin.invalid_address == NULL) {
         print_item(&c);
     } else {

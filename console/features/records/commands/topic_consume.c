@@ -12,6 +12,7 @@
 #include "console/core/poller/session.h"
 #include "console/core/text/meter.h"
 #include "console/features/records/commands/group_position.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/records/commands/record_output.h"
 #include "console/features/records/scan/record_list.h"
 #include "console/features/records/scan/scanner.h"
@@ -80,7 +81,7 @@ static bool names_partition(const struct options *o, const char *name, const cha
     if (name[strlen(topic)] != '-' || strlen(name) > TOPIC_MAX_BYTES) {
         return true;
     }
-    return o->records.partition == NULL && !o->target.auto_creates &&
+    return record_options_of(o)->partition == NULL && !o->target.auto_creates &&
            topic_client_look_up(&o->target, name, o->timeout_ms) == ERR_NOT_FOUND &&
            topic_client_look_up(&o->target, topic, o->timeout_ms) == ERR_NONE;
 }
@@ -94,13 +95,13 @@ bool topic_parse_operand(const struct options *o, struct query *q, struct err_te
                  names_partition(o, name, topic);
     query_init(q, split ? topic : name, split ? partition : ANY_PARTITION);
     err_set(error, "the partition is given twice");
-    return o->records.partition == NULL ||
-           (!split && query_set(q, "partition", o->records.partition, 0, error));
+    return record_options_of(o)->partition == NULL ||
+           (!split && query_set(q, "partition", record_options_of(o)->partition, 0, error));
 }
 
 static bool build_query(const struct options *o, struct query *q, struct err_text *error)
 {
-    const struct record_options *r = &o->records;
+    const struct record_options *r = record_options_of(o);
     bool valid = topic_parse_operand(o, q, error);
     if (!valid || (r->jq != NULL && !query_set(q, "jq", r->jq, 0, error))) {
         return false;
@@ -127,11 +128,11 @@ bool topic_consume_add_conditions(const struct record_options *r, struct query *
     for (size_t i = 0; valid && i < sizeof values / sizeof *values; i++) {
         valid = values[i][1] == NULL || query_set(q, values[i][0], values[i][1], clock_ms(), error);
     }
-    for (int i = 0; valid && i < r->header_count; i++) {
-        valid = query_set(q, "header", r->headers[i], 0, error);
+    for (int i = 0; valid && i < r->headers.count; i++) {
+        valid = query_set(q, "header", r->headers.items[i], 0, error);
     }
-    for (int i = 0; valid && i < r->text_count; i++) {
-        valid = query_set(q, "text", r->texts[i], 0, error);
+    for (int i = 0; valid && i < r->texts.count; i++) {
+        valid = query_set(q, "text", r->texts.items[i], 0, error);
     }
     return valid;
 }
@@ -153,7 +154,7 @@ static void stop(struct consume *c)
 /* "topic tail TOPIC -5" promises five rows. */
 static bool shows_markers(const struct options *o)
 {
-    return o->records.tail && o->records.jq == NULL && o->words[1][0] != '-';
+    return record_options_of(o)->tail && record_options_of(o)->jq == NULL && o->words[1][0] != '-';
 }
 
 static void on_record(void *ctx, const struct message *m)
@@ -169,7 +170,7 @@ static void on_record(void *ctx, const struct message *m)
         *MEM_PUSH(c->compared, c->compared_count, c->compared_capacity) = record;
         record_census_add(&c->census, record.shape);
     }
-    c->limit_reached = c->output->count == c->options->records.limit;
+    c->limit_reached = c->output->count == record_options_of(c->options)->limit;
     c->write_errno = ferror(stdout) ? errno : 0;
     if (c->limit_reached || c->write_errno != 0) {
         stop(c);
@@ -189,7 +190,7 @@ static const char *first_problem(const struct scan_report *report)
  * while it connects. */
 static bool is_idle(const struct consume *c)
 {
-    int64_t limit_ms = c->options->records.idle_timeout_ms;
+    int64_t limit_ms = record_options_of(c->options)->idle_timeout_ms;
     return limit_ms > 0 && (int64_t)(uv_now(&c->session.loop) - c->advanced_ms) >=
                                MAX(limit_ms, c->report.caught_up ? 0 : MIN_STALL_MS);
 }
@@ -203,7 +204,8 @@ static bool has_commit_failed(const struct consume *c)
  */
 static void commit(struct consume *c)
 {
-    if (c->options->records.group != NULL && c->write_errno == 0 && !has_commit_failed(c)) {
+    if (record_options_of(c->options)->group != NULL && c->write_errno == 0 &&
+        !has_commit_failed(c)) {
         (void)group_position_commit(&c->group, c->scanner, c->report.partitions);
         uv_update_time(&c->session.loop);
     }
@@ -303,7 +305,8 @@ static int print_statement(const struct consume *c)
     }
     bool incomplete = r->incomplete || (!r->caught_up && !c->limit_reached);
     bool has_omitted = c->query.committed_only && r->counts.aborted + r->counts.uncommitted > 0;
-    if (c->options->records.tail && !incomplete && !has_omitted && first_problem(r)[0] == '\0') {
+    if (record_options_of(c->options)->tail && !incomplete && !has_omitted &&
+        first_problem(r)[0] == '\0') {
         return 0;
     }
     if (c->output->topic != NULL) {
@@ -371,7 +374,7 @@ static int scan(struct consume *c)
 
 enum err topic_tail_prepare(struct options *o, UNUSED struct err_text *text)
 {
-    o->records.tail = true;
+    ((struct record_options *)o->own)->tail = true;
     return ERR_NONE;
 }
 
@@ -380,15 +383,16 @@ enum err topic_tail_prepare(struct options *o, UNUSED struct err_text *text)
 static int consume_topic(const struct options *o, struct record_output *output, char *label,
                          bool *stops)
 {
+    const struct record_options *given = o->own;
     static const struct scanner_events events = {on_record, on_progress};
     struct consume c = {.options = o, .output = output};
     struct err_text error;
     int status = 2;
     session_open(&c.session, NULL, NULL);
     bool is_valid = build_query(o, &c.query, &error);
-    bool has_marks = record_output_marks_transactions(output, o->records.jq != NULL);
-    c.query.committed_only = o->records.committed || (!has_marks && !o->records.uncommitted);
-    if (is_valid && o->records.group != NULL && !group_position_open(&c.group, o, &c.query)) {
+    bool has_marks = record_output_marks_transactions(output, given->jq != NULL);
+    c.query.committed_only = given->committed || (!has_marks && !given->uncommitted);
+    if (is_valid && given->group != NULL && !group_position_open(&c.group, o, &c.query)) {
         error = c.group.error;
         status = 3;
     } else if (is_valid) {
@@ -421,7 +425,7 @@ static bool is_pattern(const char *word)
 
 bool topic_consume_has_several(const struct options *o)
 {
-    return !o->records.tail && (o->word_count > 1 || is_pattern(o->words[0]));
+    return !record_options_of(o)->tail && (o->word_count > 1 || is_pattern(o->words[0]));
 }
 
 static bool parse_partition(const struct admin_metadata *metadata, const char *word,
@@ -438,7 +442,7 @@ static bool is_covered(const struct options *o, const struct admin_metadata *met
 {
     char topic[TEXT_MAX];
     int32_t partition;
-    if (o->records.partition != NULL || !parse_partition(metadata, word, topic, &partition)) {
+    if (record_options_of(o)->partition != NULL || !parse_partition(metadata, word, topic, &partition)) {
         return false;
     }
     for (int i = 0; o->words[i] != word; i++) {
@@ -538,7 +542,7 @@ static int consume_all(const struct options *o, struct record_output *output)
     if (!topic_consume_has_several(o)) {
         return consume_topic(o, output, NULL, &(bool){false});
     }
-    if (o->records.follow) {
+    if (record_options_of(o)->follow) {
         PRINT_ERROR("--follow reads one topic; run one command for each");
         return 2;
     }
@@ -565,7 +569,7 @@ static bool parse_columns(const struct options *o, struct record_columns *column
 /* Returns a message for the first option that would have no effect, or NULL. */
 static const char *find_misplaced_option(const struct options *o, bool has_columns)
 {
-    const struct record_options *r = &o->records;
+    const struct record_options *r = record_options_of(o);
     if (r->key_separator != NULL && (o->format != FORMAT_RAW || !has_columns)) {
         return "--key-separator requires --format raw and --columns, such as key,value";
     }
@@ -592,9 +596,9 @@ int topic_consume_run(const struct options *o)
         return 2;
     }
     struct record_output output = {.to = stdout,
-                                   .separator = text_or(o->records.key_separator, "\t"),
+                                   .separator = text_or(record_options_of(o)->key_separator, "\t"),
                                    .format = o->format,
-                                   .json_array = o->records.tail,
+                                   .json_array = record_options_of(o)->tail,
                                    .is_terminal = isatty(STDOUT_FILENO),
                                    .columns = columns.count > 0 ? &columns : NULL};
     if (!output.is_terminal) {

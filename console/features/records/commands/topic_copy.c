@@ -22,6 +22,7 @@
 #include "console/features/records/commands.h"
 #include "console/features/records/commands/copy_state.h"
 #include "console/features/records/commands/destination.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/records/commands/record_output.h"
 #include "console/features/records/commands/schema_match.h"
 #include "console/features/records/commands/write_guard.h"
@@ -58,6 +59,7 @@ struct precheck {
 struct copy {
     const struct options *options;
     struct options to_options; /* With the destination's cluster and topic. */
+    struct record_options to_records;
     struct query source;
     struct query to;
     struct session session;
@@ -144,7 +146,7 @@ static struct message outgoing_record(const struct copy *c, struct message m)
 
 static bool has_reached_limit(const struct copy *c)
 {
-    return c->selected > 0 && c->selected == c->options->records.limit;
+    return c->selected > 0 && c->selected == record_options_of(c->options)->limit;
 }
 
 static bool is_selected(const struct copy *c, const struct message *m)
@@ -172,7 +174,7 @@ static void on_record(void *ctx, const struct message *m)
 {
     struct copy *c = ctx;
     struct chunk *chunk = &c->chunk;
-    const struct record_options *r = &c->options->records;
+    const struct record_options *r = record_options_of(c->options);
     if (!is_selected(c, m)) {
         return;
     }
@@ -219,7 +221,9 @@ static void read_chunk(struct copy *c)
 /* Unused time is not saved up, so no burst follows a stall. */
 static void wait_for_rate(struct copy *c)
 {
-    double rate = (double)(c->options->records.rate > 0 ? c->options->records.rate : INT64_MAX);
+    double rate =
+        (double)(record_options_of(c->options)->rate > 0 ? record_options_of(c->options)->rate
+                                                         : INT64_MAX);
     token_bucket_set_rate(&c->throttle, rate, 0, (int64_t)uv_now(&c->session.loop));
     while (!has_failed(c) &&
            token_bucket_charge(&c->throttle, 0, (int64_t)uv_now(&c->session.loop)) > 0) {
@@ -286,7 +290,7 @@ static bool start_scan(struct copy *c, const struct scanner_events *events)
 
 static bool has_checked_limit(const struct copy *c)
 {
-    return c->precheck.selected > 0 && c->precheck.selected == c->options->records.limit;
+    return c->precheck.selected > 0 && c->precheck.selected == record_options_of(c->options)->limit;
 }
 
 static void on_checked_record(void *ctx, const struct message *m)
@@ -374,7 +378,7 @@ static void copy_records(struct copy *c)
 
 static uint32_t compute_identity(const struct copy *c)
 {
-    const struct record_options *r = &c->options->records;
+    const struct record_options *r = record_options_of(c->options);
     const char *const options[] = {c->source.topic, c->to.topic, r->from, r->to, r->jq};
     LOCAL_BYTES(all);
     bytes_append(&all, &scanner_client(c->scanner)->topic_id, sizeof(struct uuid));
@@ -395,7 +399,7 @@ static uint32_t compute_identity(const struct copy *c)
 static bool resolve_ranges(struct copy *c)
 {
     struct copy_state *k = &c->state;
-    const char *resume = c->options->records.resume;
+    const char *resume = record_options_of(c->options)->resume;
     c->source.only_resolves_ranges = true;
     if ((resume != NULL && !copy_state_load(k, resume, &c->source, &c->error)) ||
         !start_scan(c, &copy_events)) {
@@ -433,7 +437,7 @@ static bool open_destination(struct copy *c)
         return false;
     }
     destination_init(&c->destination, &c->session, to, c->producer, c->to.partition, c->started_ms);
-    if (!to->records.no_validate) {
+    if (!record_options_of(to)->no_validate) {
         c->schemas = schema_match_new(
             (struct schema_match_side){c->options->target.settings, c->source.topic},
             (struct schema_match_side){to->target.settings, c->to.topic}, to->timeout_ms);
@@ -444,7 +448,7 @@ static bool open_destination(struct copy *c)
 /* A resumed copy keeps its first choice, or it would split keys between two partitions. */
 static bool choose_partitioner(struct copy *c)
 {
-    const struct record_options *r = &c->options->records;
+    const struct record_options *r = record_options_of(c->options);
     bool source_has_keys = false;
     if (r->resume != NULL && !r->keep_partitions && !c->state.is_undecided) {
         const char *name = partitioner_name(c->state.partitioner);
@@ -482,7 +486,7 @@ static bool begin_copy(struct copy *c)
     const struct topic_client *from = scanner_client(c->scanner);
     const struct topic_client *to = c->destination.client;
     const char *confirmed = o->confirm[o->confirm[1] != NULL];
-    if (o->records.keep_partitions && c->state.range_count > to->partition_count) {
+    if (record_options_of(o)->keep_partitions && c->state.range_count > to->partition_count) {
         return ERR_FAIL(&c->error, false, "--keep-partitions requires %d partitions, but %s has %d",
                         c->state.range_count, to->topic, (int)to->partition_count);
     }
@@ -529,7 +533,7 @@ static bool print_remainder(const struct copy *c)
     for (int i = 0; i < c->options->argc; i++) {
         kafka_command_option(&command, "", c->options->argv[i]);
     }
-    if (c->options->records.resume == NULL) {
+    if (record_options_of(c->options)->resume == NULL) {
         kafka_command_option(&command, "--continue", k->path);
     }
     PRINT_ERROR("to copy the rest, in %d partition%s, run:\n %.*s", count, text_plural(count),
@@ -546,8 +550,8 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
         text_add(what, " (%s)", TEXT_SIZE(c->selected_bytes));
     }
     text_add(what, " from %s to %s", o->words[0], o->words[1]);
-    if (o->records.to_context != NULL) {
-        text_add(what, " in %s", o->records.to_context);
+    if (record_options_of(o)->to_context != NULL) {
+        text_add(what, " in %s", record_options_of(o)->to_context);
     }
     if (has_failed(c) && (o->dry_run || count + r->unknown == 0)) {
         PRINT_ERROR("nothing was copied: %s", c->error.text);
@@ -619,9 +623,11 @@ static int run_copy(struct copy *c)
 
 static bool parse_arguments(struct copy *c, struct err_text *error)
 {
-    const struct record_options *r = &c->options->records;
+    const struct record_options *r = record_options_of(c->options);
     c->to_options.words[0] = c->options->words[1];
-    c->to_options.records.partition = NULL;
+    c->to_records = *r;
+    c->to_records.partition = NULL;
+    c->to_options.own = &c->to_records;
     if (!topic_parse_operand(c->options, &c->source, error) ||
         !topic_parse_operand(&c->to_options, &c->to, error) ||
         !destination_parse_partitioner(r, c->to.partition, &c->choice, error) ||
@@ -630,7 +636,7 @@ static bool parse_arguments(struct copy *c, struct err_text *error)
         return false;
     }
     c->source.committed_only = true;
-    c->source.skips_decoding = r->jq == NULL && c->source.term_count == r->header_count;
+    c->source.skips_decoding = r->jq == NULL && c->source.term_count == r->headers.count;
     err_set(error, "--keep-partitions cannot be combined with a destination partition");
     return !r->keep_partitions || c->to.partition == ANY_PARTITION;
 }
@@ -638,8 +644,8 @@ static bool parse_arguments(struct copy *c, struct err_text *error)
 /* No connection option of the source applies, so its credentials never reach the other cluster. */
 static bool load_context(struct options *to, struct context *context, struct err_text *error)
 {
-    to->target =
-        (struct target){.context = to->records.to_context, .read_only = to->records.read_only};
+    to->target = (struct target){.context = record_options_of(to)->to_context,
+                                 .read_only = record_options_of(to)->read_only};
     if (context_apply(&to->target, context, error) != ERR_NONE ||
         connection_options_new(context->settings, &to->target.connection, error) != ERR_NONE) {
         return false;
@@ -653,7 +659,7 @@ static bool load_context(struct options *to, struct context *context, struct err
 
 enum err topic_copy_prepare(struct options *o, UNUSED struct err_text *text)
 {
-    o->records.read_only = o->target.read_only;
+    ((struct record_options *)o->own)->read_only = o->target.read_only;
     return ERR_NONE;
 }
 
@@ -665,7 +671,7 @@ int topic_copy_run(const struct options *o)
                      .preview.to = o->dry_run && o->format == FORMAT_TABLE ? stdout : NULL};
     struct context context;
     struct err_text error;
-    bool has_context = o->records.to_context != NULL;
+    bool has_context = record_options_of(o)->to_context != NULL;
     int status = RUN_ACTION_USAGE;
     if ((has_context && !load_context(&c.to_options, &context, &error)) ||
         !parse_arguments(&c, &error)) {

@@ -11,6 +11,7 @@
 #include "console/features/records/commands/input_format.h"
 #include "console/features/records/commands/input_splitter.h"
 #include "console/features/records/commands/record_input.h"
+#include "console/features/records/commands/record_options.h"
 #include "console/features/records/commands/write_guard.h"
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/scan/key_scan.h"
@@ -134,16 +135,20 @@ static void accept_record(struct produce *p, const struct message *m, struct wir
 
 static void add_record(struct produce *p, struct wire_bytes line)
 {
-    const struct record_options *r = &p->options->records;
+    const struct record_options *r = record_options_of(p->options);
     struct message m = {.partition = p->destination.partition,
                         .key.raw = message_text_bytes(r->key),
                         .value.raw = line,
                         .headers = p->headers,
-                        .header_count = r->header_count};
+                        .header_count = r->headers.count};
     struct err_text error;
     int64_t number =
         p->spool != NULL ? p->line_number : p->completed + (int64_t)p->pending_count + 1;
-    if (r->has_protobuf_option && !has_schema(r)) {
+    /* A setting in console.ini is also meant for other commands. */
+    const struct target *target = &p->options->target;
+    bool has_protobuf_option =
+        ARRAY_ANY(set, target->set, target->set_count, starts_with(set->name, "protobuf."));
+    if (has_protobuf_option && !has_schema(r)) {
         err_set(&p->input_error, "the Protobuf options alone encode only the JSON of topic "
                                  "consume; add --value-schema or --key-schema");
         return;
@@ -174,7 +179,7 @@ static void add_record(struct produce *p, struct wire_bytes line)
 /* A blank line is an empty value, unless the options rule that out. */
 static void add_line(struct produce *p, struct wire_bytes line)
 {
-    const struct record_options *r = &p->options->records;
+    const struct record_options *r = record_options_of(p->options);
     bool is_blank = ARRAY_ALL(c, line.data, line.size, *c == ' ' || *c == '\t');
     bool lacks_separator =
         is_blank && r->key_separator != NULL &&
@@ -191,14 +196,15 @@ static bool reads_json(const struct record_options *r)
 
 static bool has_key_or_headers(const struct record_options *r)
 {
-    return r->key != NULL || r->key_separator != NULL || r->header_count > 0;
+    return r->key != NULL || r->key_separator != NULL || r->headers.count > 0;
 }
 
 static void add_json_record(struct produce *p, struct wire_bytes line)
 {
+    const struct record_options *given = p->options->own;
     struct message m = {0};
     struct err_text error;
-    const char *schemas[] = {p->options->records.key_schema, p->options->records.value_schema};
+    const char *schemas[] = {given->key_schema, given->value_schema};
     enum err e = record_input_parse(line, &p->parsed, &m, schemas, &error);
     /* Before encoding, only a field that is to keep its own schema has `decoded`. */
     bool was_decoded = m.key.decoded.size > 0 || m.value.decoded.size > 0;
@@ -210,7 +216,7 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
         }
         e = ERR_INVALID;
     }
-    if (!p->options->records.keep_partitions) {
+    if (!given->keep_partitions) {
         m.partition = p->destination.partition;
     } else if (e == ERR_NONE && m.partition == ANY_PARTITION) {
         e = ERR_FAIL(&error, ERR_INVALID, "--keep-partitions requires the field \"partition\"");
@@ -240,7 +246,7 @@ static void open_spool(struct produce *p)
 /* Sets p->input_error if it returns INPUT_FORMAT_DOUBTFUL. */
 static enum input_format find_format(struct produce *p, struct wire_bytes head, bool is_whole)
 {
-    const struct record_options *r = &p->options->records;
+    const struct record_options *r = record_options_of(p->options);
     if (reads_json(r) || r->input_format != NULL) {
         bool is_text = reads_json(r) || r->value_schema != NULL;
         return is_text && input_format_is_utf16(head, &p->input_error) ? INPUT_FORMAT_DOUBTFUL
@@ -277,7 +283,7 @@ static void choose_format(struct produce *p, struct bytes *input, bool is_whole)
         destination_init(&p->topic, &p->session, p->options, p->producer, p->destination.partition,
                          clock_ms());
     }
-    if (p->is_json || has_schema(&p->options->records)) {
+    if (p->is_json || has_schema(record_options_of(p->options))) {
         open_spool(p);
     }
     p->has_format = true;
@@ -376,11 +382,11 @@ static void produce_all(struct produce *p)
     }
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
-    for (int i = 0; i < o->records.header_count; i++) {
-        p->headers[i] = message_parse_header(o->records.headers[i]);
+    for (int i = 0; i < record_options_of(o)->headers.count; i++) {
+        p->headers[i] = message_parse_header(record_options_of(o)->headers.items[i]);
     }
-    if (o->records.tombstone || o->records.value != NULL) {
-        add_record(p, message_text_bytes(o->records.value));
+    if (record_options_of(o)->tombstone || record_options_of(o)->value != NULL) {
+        add_record(p, message_text_bytes(record_options_of(o)->value));
     } else if (o->word_count == 1) {
         produce_input(p);
     }
@@ -426,7 +432,7 @@ static int report(const struct produce *p)
 /* Returns RUN_ACTION_DONE if the command may run. Otherwise sets `error`. */
 static int check_options(const struct options *o, int32_t partition, struct err_text *error)
 {
-    const struct record_options *r = &o->records;
+    const struct record_options *r = record_options_of(o);
     if (!reads_json(r) && r->input_format != NULL && strcmp(r->input_format, "lines") != 0) {
         err_set(error, "--input-format %.80s: expected lines or json", r->input_format);
         return RUN_ACTION_USAGE;
@@ -462,8 +468,8 @@ int topic_produce_run(const struct options *o)
     struct err_text error;
     session_open(&p.session, NULL, NULL);
     int status = topic_parse_operand(o, &p.destination, &error) &&
-                         destination_parse_partitioner(&o->records, p.destination.partition,
-                                                       &p.choice, &error)
+                         destination_parse_partitioner(record_options_of(o),
+                                                       p.destination.partition, &p.choice, &error)
                      ? check_options(o, p.destination.partition, &error)
                      : RUN_ACTION_USAGE;
     if (status == RUN_ACTION_DONE) {
@@ -475,7 +481,7 @@ int topic_produce_run(const struct options *o)
         PRINT_ERROR("%s", error.text);
     } else {
         p.schemas = record_decoder_new(o->target.settings, p.destination.topic, o->timeout_ms);
-        if (o->records.no_validate) {
+        if (record_options_of(o)->no_validate) {
             record_decoder_skip_validation(p.schemas);
         }
         produce_all(&p);

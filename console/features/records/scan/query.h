@@ -2,10 +2,8 @@
 #pragma once
 
 #include "console/base/text_format.h"
+#include "console/core/text/shared_options.h"
 #include "console/features/records/scan/message.h"
-
-#define POSITION_USAGE                                                                             \
-    "earliest, latest, an offset, -N (last N records), or a time: 2h (ago), 14:30"
 
 enum { QUERY_MAX_TERMS = 16, QUERY_TAIL_RECORDS = 100 };
 
