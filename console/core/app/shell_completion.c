@@ -3,6 +3,7 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/app/command_table.h"
 #include "console/core/app/output/print_view_once.h"
+#include "console/core/poller/services.h"
 #include "console/core/term/filter.h"
 #include "console/core/text/command_completion.h"
 #include "console/core/views/view.h"
@@ -82,7 +83,7 @@ static void add_word(struct typed_line *line, char *word)
     }
 }
 
-static const struct model *poll_names(void *ctx)
+static const struct model *poll_names(void *ctx, unsigned parts)
 {
     struct typed_line *line = ctx;
     LOCAL_ARENA(arena);
@@ -100,8 +101,9 @@ static const struct model *poll_names(void *ctx)
         !connection_options_need_prompt(context.settings) &&
         connection_options_new(context.settings, &o.target.connection, &text) == ERR_NONE) {
         struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
-        scope.parts |= strcmp(line->operands[0], "transaction") == 0 ? 1u << MODEL_TRANSACTIONS : 0;
-        scope.services = strcmp(line->operands[0], "connector") == 0 ? context.settings : NULL;
+        /* A service that is not among the parts gets only a short time to respond. */
+        scope.parts |= parts & ~services_parts();
+        scope.services = (parts & services_parts()) != 0 ? context.settings : NULL;
         poll_snapshot_once(&o, &scope, NULL, &line->model, why);
     }
     connection_options_free(o.target.connection);

@@ -13,6 +13,7 @@
 struct action_ops;
 struct command_call;
 struct options;
+struct placeholder;
 struct ui;
 struct view_ops;
 struct view_section;
@@ -75,6 +76,7 @@ struct command {
     enum err (*prepare)(struct options *o, struct err_text *text);
     enum command_access access;
     bool is_check; /* Exit status 2 means "critical", so invalid arguments exit with 3. */
+    bool has_secrets; /* Its arguments may be secret, so the prompt's history omits it. */
 
     const char *confirm; /* For the help: the name that --confirm must repeat, or NULL. */
     const char *common;  /* For the few commands on the first page of the help, their line there. */
@@ -89,6 +91,9 @@ struct command {
 struct command_noun {
     const char *name;
     const char *summary;
+    /* Its commands ask for passwords. The prompt's history omits a rejected one with several
+     * arguments, because a password may be among them. */
+    bool takes_passwords;
     int position;
 };
 
@@ -106,6 +111,7 @@ struct feature_grammar {
     const struct command *commands;
     const struct command_alias *aliases;
     const struct parameter *options; /* Those that set a client setting. */
+    const struct placeholder *placeholders; /* See command_completion.h. */
 };
 
 /* The rows of all features, in order. The forms of a command follow it. Each array ends with a row

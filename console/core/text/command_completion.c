@@ -1,12 +1,6 @@
 #include "console/core/text/command_completion.h"
 
-#include "console/core/snapshot/clients.h"
-#include "console/core/snapshot/security.h"
-#include "console/core/snapshot/storage/dir_contents.h"
-#include "console/core/snapshot/storage/set_aside_report.h"
-#include "console/core/snapshot/transactions.h"
-#include "console/core/text/security_syntax.h"
-#include "console/features/connect/facts.h"
+#include "console/core/feature.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {
@@ -17,35 +11,12 @@ void completion_offer(const struct completion *c, const char *word)
     }
 }
 
-/* The prompt quotes what it inserts, so it takes any name. */
-static void offer_name(const struct completion *c, const char *name)
+void completion_offer_name(const struct completion *c, const char *name)
 {
     if (c->where != COMMAND_AT_PROMPT) {
         completion_offer(c, name);
     } else if (name[0] != '\0' && starts_with(name, c->prefix)) {
         c->add(c->ctx, name);
-    }
-}
-
-static void offer_held_topics(const struct completion *c, const struct model *m)
-{
-    FOR_EACH(b, m->brokers, m->broker_count) {
-        FOR_EACH(item, set_aside_report_of(b)->items, set_aside_report_of(b)->item_count) {
-            if (item->kind == SET_ASIDE_HELD && item->state != SET_ASIDE_ERASING) {
-                offer_name(c, text_or(item->topic, ""));
-            }
-        }
-    }
-}
-
-static void offer_clients(const struct completion *c, const struct model *m)
-{
-    LOCAL_ARENA(arena);
-    FOR_EACH(client, clients_of(m)->items, clients_of(m)->count) {
-        const char *id = text_or(client->client_id, "");
-        if (client->kind != CLIENT_NODE && !client->is_truncated && id[0] != '\0') {
-            offer_name(c, arena_printf(&arena, "client=%s", security_escape(&arena, id)));
-        }
     }
 }
 
@@ -68,21 +39,7 @@ static void offer_partitions(const struct completion *c, const struct model *m)
 static void offer_groups(const struct completion *c, const struct model *m)
 {
     for (int i = 0; i < m->group_count; i++) {
-        offer_name(c, m->groups[i].group);
-    }
-}
-
-static void offer_transactions(const struct completion *c, const struct model *m)
-{
-    for (int i = 0; i < m->transactions.count; i++) {
-        offer_name(c, m->transactions.items[i].name);
-    }
-}
-
-static void offer_connectors(const struct completion *c, const struct model *m)
-{
-    FOR_EACH_CONNECTOR(connector, m) {
-        offer_name(c, connector->id);
+        completion_offer_name(c, m->groups[i].group);
     }
 }
 
@@ -96,7 +53,7 @@ static void offer_dirs(const struct completion *c, const struct model *m)
                 first++;
             }
             if (first == i) {
-                offer_name(c, path);
+                completion_offer_name(c, path);
             }
         }
     }
@@ -109,59 +66,46 @@ static void offer_brokers(const struct completion *c, const struct model *m)
     }
 }
 
-static void offer_users(const struct completion *c, const struct model *m)
+static const struct placeholder core_placeholders[] = {
+    {"TOPIC DESTINATION", .offer = offer_topics},
+    {"TOPIC-PARTITION", .offer = offer_partitions},
+    {"GROUP", .offer = offer_groups},
+    {"BROKER", .offer = offer_brokers},
+    {"DIR", .offer = offer_dirs},
+    {"TO FROM", .choices = "earliest|latest"},
+    {.names = NULL},
+};
+
+static const struct placeholder *find_in(const struct placeholder *p, const char *name)
 {
-    for (const char *name = ""; (name = security_next_principal(m, name)) != NULL;) {
-        completion_offer(c, security_user_name(name));
+    while (p != NULL && p->names != NULL && !command_list_contains(p->names, name)) {
+        p++;
     }
+    return p != NULL && p->names != NULL ? p : NULL;
 }
 
-static void offer_resources(const struct completion *c, const struct model *m)
+const struct placeholder *completion_find_placeholder(const char *name)
 {
-    for (int i = 0; i < m->topic_count + m->group_count; i++) {
-        bool is_topic = i < m->topic_count;
-        char *word =
-            TEXT_FORMAT(is_topic ? "topic:%s" : "group:%s",
-                        is_topic ? m->topics[i].name : m->groups[i - m->topic_count].group);
-        completion_offer(c, word);
+    FEATURES_EACH(grammar, grammar) {
+        const struct placeholder *p = find_in(grammar->placeholders, name);
+        if (p != NULL) {
+            return p;
+        }
     }
-    completion_offer(c, "cluster");
+    return find_in(core_placeholders, name);
 }
 
 static void offer_placeholder(const struct completion *c, const char *name)
 {
-    static const struct {
-        const char *name;
-        void (*offer)(const struct completion *c, const struct model *m);
-    } sources[] = {{"TOPIC", offer_topics},
-                   {"TOPIC-PARTITION", offer_partitions},
-                   {"DESTINATION", offer_topics},
-                   {"HELD-TOPIC...", offer_held_topics},
-                   {"ENTITY", offer_clients},
-                   {"GROUP", offer_groups},
-                   {"USER", offer_users},
-                   {"RESOURCE", offer_resources},
-                   {"RESOURCE...", offer_resources},
-                   {"BROKER", offer_brokers},
-                   {"TXN", offer_transactions},
-                   {"CONNECTOR", offer_connectors},
-                   {"CONNECTOR...", offer_connectors},
-                   {"DIR", offer_dirs}};
-    if (name[0] >= 'a' && name[0] <= 'z') {
+    const struct placeholder *p = completion_find_placeholder(name);
+    if (p == NULL && name[0] >= 'a' && name[0] <= 'z') {
         completion_offer(c, name);
-    } else if (strcmp(name, "TO") == 0 || strcmp(name, "FROM") == 0) {
-        completion_offer(c, "earliest");
-        completion_offer(c, "latest");
-    } else if (strcmp(name, "OPERATIONS") == 0) {
-        completion_offer_argument(c, "producer|consumer|OPERATION|all");
-    } else if (strcmp(name, "OPERATION") == 0) {
-        completion_offer_argument(c, "read|write|create|delete|alter|describe|describe-configs|"
-                                     "alter-configs|cluster-action");
-    }
-    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++) {
-        const struct model *m = strcmp(name, sources[i].name) == 0 ? c->get_model(c->ctx) : NULL;
+    } else if (p != NULL && p->choices != NULL) {
+        completion_offer_argument(c, p->choices);
+    } else if (p != NULL) {
+        const struct model *m = c->get_model(c->ctx, p->shell_parts);
         if (m != NULL) {
-            sources[i].offer(c, m);
+            p->offer(c, m);
         }
     }
 }

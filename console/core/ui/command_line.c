@@ -209,15 +209,10 @@ void command_run(struct ui *ui, const char *text)
     if (!ran) {
         UI_WARN(ui, "%s", TEXT_SAFE(why.text));
     }
-    /* Only the worker knows which of a connector's settings are passwords. */
-    if (is_command ? starts_with(call.command->name, "connector ") &&
-                         strstr(call.command->synopsis, "KEY") != NULL
-                   : strchr(text, '=') != NULL) {
-        prompt_forget(&ui->prompt);
-    }
-    /* A rejected user command may contain a password that was typed as an argument. */
-    if (strcmp(w.words[0], "user") == 0 && w.count > 3 &&
-        !action_panel_is_open(&ui->panel, &ui->action)) {
+    const struct command_noun *noun = command_noun_named(ui->grammar, w.words[0]);
+    bool may_have_password = noun != NULL && noun->takes_passwords && w.count > 3 &&
+                             !action_panel_is_open(&ui->panel, &ui->action);
+    if (may_have_password || (is_command ? call.command->has_secrets : strchr(text, '=') != NULL)) {
         prompt_forget(&ui->prompt);
     }
 }

@@ -145,7 +145,7 @@ static void search(const struct ui *ui, struct prompt_choices *choices)
     }
 }
 
-static const struct model *get_model(void *ctx)
+static const struct model *get_model(void *ctx, UNUSED unsigned parts)
 {
     const struct context *context = ctx;
     return ui_displayed_model(context->ui);
@@ -248,9 +248,11 @@ unsigned ui_prompt_parts(const struct ui *ui)
     struct command_words w;
     struct command_call call;
     command_split(ui->prompt.open && ui->prompt.lead == ':' ? ui->prompt.text : "", &w);
-    bool lists_held = command_resolve(ui->grammar, w.words, w.count, &call) &&
-                      starts_with(call.command->synopsis, "HELD-TOPIC");
-    return lists_held ? 1u << MODEL_SET_ASIDE : 0;
+    const char *synopsis =
+        command_resolve(ui->grammar, w.words, w.count, &call) ? call.command->synopsis : "";
+    const struct placeholder *first =
+        completion_find_placeholder(TEXT_FORMAT("%.*s", (int)strcspn(synopsis, " "), synopsis));
+    return first != NULL ? first->prompt_parts : 0;
 }
 
 void command_complete(const void *ctx, struct prompt_choices *choices)

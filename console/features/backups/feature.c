@@ -68,10 +68,12 @@ static const struct action_ops *const actions[] = {
     &action_backup_restore, &action_backup_take_over, nullptr,
 };
 
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases};
+
 const struct feature feature_backups = {
     .name = "backups",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
     .actions = actions,
     .facts = &backup_facts,
     .polling = &backup_polling,

@@ -36,8 +36,10 @@ static const struct command_alias aliases[] = {
     {.name = nullptr},
 };
 
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases};
+
 const struct feature feature_changes = {
     .name = "changes",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
 };

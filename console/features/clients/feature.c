@@ -22,8 +22,10 @@ static const struct command_alias aliases[] = {
     {.name = nullptr},
 };
 
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases};
+
 const struct feature feature_clients = {
     .name = "clients",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
 };

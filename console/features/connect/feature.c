@@ -1,5 +1,6 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/text/command_completion.h"
 #include "console/core/views/view.h"
 #include "console/features/connect/connector_effects.h"
 #include "console/features/connect/facts.h"
@@ -34,10 +35,11 @@ static const struct command commands[] = {
      .action = &action_connector_stop, .example = "archive"},
     {"connector create", "CONNECTOR|@FILE [@FILE] [KEY=VALUE]...",
      "create a connector from JSON, a properties file or arguments",
-     .action = &action_connector_create, .example = "@archive.json initial_state=STOPPED"},
+     .action = &action_connector_create, .has_secrets = true,
+     .example = "@archive.json initial_state=STOPPED"},
     {"connector alter", "CONNECTOR @FILE|KEY[=VALUE]...",
      "change a connector's settings; KEY without a value removes it, and a file replaces them all",
-     .action = &action_connector_config, .example = "archive tasks.max=4"},
+     .action = &action_connector_config, .has_secrets = true, .example = "archive tasks.max=4"},
     {"connector reset", "CONNECTOR @FILE|PARTITION=OFFSET...",
      "reset a stopped connector's offsets; OFFSET is a number, earliest or latest for a sink, JSON "
      "for a "
@@ -67,11 +69,27 @@ static const struct parameter options[] = {
     {.name = nullptr},
 };
 
+static void offer_connectors(const struct completion *c, const struct model *m)
+{
+    FOR_EACH_CONNECTOR(connector, m) {
+        completion_offer_name(c, connector->id);
+    }
+}
+
+static const struct placeholder placeholders[] = {
+    {"CONNECTOR CONNECTOR...", .offer = offer_connectors, .shell_parts = 1u << MODEL_CONNECT},
+    {.names = nullptr},
+};
+
+static const struct feature_grammar grammar = {.nouns = nouns,
+                                               .commands = commands,
+                                               .aliases = aliases,
+                                               .options = options,
+                                               .placeholders = placeholders};
+
 const struct feature feature_connect = {
     .name = "connect",
-    .grammar =
-        &(const struct feature_grammar){
-            .nouns = nouns, .commands = commands, .aliases = aliases, .options = options},
+    .grammar = &grammar,
     .actions = actions,
     .facts = &connect_facts,
     .polling = &connect_polling,

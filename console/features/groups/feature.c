@@ -80,9 +80,11 @@ static const struct action_ops *const actions[] = {
     &action_reset,        &action_reset_groups,        nullptr,
 };
 
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases};
+
 const struct feature feature_groups = {
     .name = "groups",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
     .actions = actions,
 };

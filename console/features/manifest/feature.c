@@ -31,8 +31,10 @@ static const struct action_ops *const actions[] = {
     nullptr,
 };
 
+static const struct feature_grammar grammar = {.commands = commands};
+
 const struct feature feature_manifest = {
     .name = "manifest",
-    .grammar = &(const struct feature_grammar){.commands = commands},
+    .grammar = &grammar,
     .actions = actions,
 };

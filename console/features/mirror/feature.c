@@ -63,9 +63,11 @@ static const struct action_ops *const actions[] = {
     nullptr,
 };
 
+static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
+
 const struct feature feature_mirror = {
     .name = "mirror",
-    .grammar = &(const struct feature_grammar){.nouns = nouns, .commands = commands},
+    .grammar = &grammar,
     .actions = actions,
     .facts = &mirror_facts,
     .polling = &mirror_polling,

@@ -83,8 +83,10 @@ static const struct command_alias aliases[] = {
     {.name = nullptr},
 };
 
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases};
+
 const struct feature feature_overview = {
     .name = "overview",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
 };

@@ -82,8 +82,10 @@ static const struct parameter options[] = {
     {.name = nullptr},
 };
 
+static const struct feature_grammar grammar = {
+    .commands = commands, .aliases = aliases, .options = options};
+
 const struct feature feature_records = {
     .name = "records",
-    .grammar = &(
-        const struct feature_grammar){.commands = commands, .aliases = aliases, .options = options},
+    .grammar = &grammar,
 };

@@ -63,7 +63,9 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+static const struct feature_grammar grammar = {.commands = commands};
+
 const struct feature feature_restart = {
     .name = "restart",
-    .grammar = &(const struct feature_grammar){.commands = commands},
+    .grammar = &grammar,
 };

@@ -50,10 +50,11 @@ static const struct parameter options[] = {
     {.name = nullptr},
 };
 
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases, .options = options};
+
 const struct feature feature_schemas = {
     .name = "schemas",
-    .grammar =
-        &(const struct feature_grammar){
-            .nouns = nouns, .commands = commands, .aliases = aliases, .options = options},
+    .grammar = &grammar,
     .actions = actions,
 };

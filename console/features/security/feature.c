@@ -1,13 +1,20 @@
 #include "console/core/feature.h"
+#include "console/core/snapshot/clients.h"
+#include "console/core/snapshot/security.h"
 #include "console/core/text/command.h"
+#include "console/core/text/command_completion.h"
+#include "console/core/text/security_syntax.h"
 #include "console/core/views/view.h"
 #include "console/features/security/commands.h"
 #include "console/features/security/kinds.h"
 
 static const struct command_noun nouns[] = {
-    {"user", "credentials", .position = 80}, {"acl", "access rights"},
-    {"quota", "limits for clients"},         {"policy", "rules for topics", .position = 180},
-    {"token", "delegation tokens"},          {.name = nullptr},
+    {"user", "credentials", .takes_passwords = true, .position = 80},
+    {"acl", "access rights"},
+    {"quota", "limits for clients"},
+    {"policy", "rules for topics", .position = 180},
+    {"token", "delegation tokens"},
+    {.name = nullptr},
 };
 
 static const struct command commands[] = {
@@ -114,9 +121,53 @@ static const struct action_ops *const actions[] = {
     nullptr,
 };
 
+static void offer_users(const struct completion *c, const struct model *m)
+{
+    for (const char *name = ""; (name = security_next_principal(m, name)) != nullptr;) {
+        completion_offer(c, security_user_name(name));
+    }
+}
+
+static void offer_resources(const struct completion *c, const struct model *m)
+{
+    for (int i = 0; i < m->topic_count + m->group_count; i++) {
+        bool is_topic = i < m->topic_count;
+        char *word =
+            TEXT_FORMAT(is_topic ? "topic:%s" : "group:%s",
+                        is_topic ? m->topics[i].name : m->groups[i - m->topic_count].group);
+        completion_offer(c, word);
+    }
+    completion_offer(c, "cluster");
+}
+
+static void offer_clients(const struct completion *c, const struct model *m)
+{
+    LOCAL_ARENA(arena);
+    FOR_EACH(client, clients_of(m)->items, clients_of(m)->count) {
+        const char *id = text_or(client->client_id, "");
+        if (client->kind != CLIENT_NODE && !client->is_truncated && id[0] != '\0') {
+            completion_offer_name(c,
+                                  arena_printf(&arena, "client=%s", security_escape(&arena, id)));
+        }
+    }
+}
+
+static const struct placeholder placeholders[] = {
+    {"USER", .offer = offer_users},
+    {"RESOURCE RESOURCE...", .offer = offer_resources},
+    {"ENTITY", .offer = offer_clients},
+    {"OPERATIONS", .choices = "producer|consumer|OPERATION|all"},
+    {"OPERATION",
+     .choices =
+         "read|write|create|delete|alter|describe|describe-configs|alter-configs|cluster-action"},
+    {.names = nullptr},
+};
+
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
+
 const struct feature feature_security = {
     .name = "security",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
     .actions = actions,
 };

@@ -32,8 +32,10 @@ static const struct action_ops *const actions[] = {
     nullptr,
 };
 
+static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
+
 const struct feature feature_set_aside = {
     .name = "set_aside",
-    .grammar = &(const struct feature_grammar){.nouns = nouns, .commands = commands},
+    .grammar = &grammar,
     .actions = actions,
 };

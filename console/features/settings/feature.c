@@ -84,9 +84,11 @@ static const struct action_ops *const actions[] = {
     nullptr,
 };
 
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases};
+
 const struct feature feature_settings = {
     .name = "settings",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
     .actions = actions,
 };

@@ -1,5 +1,8 @@
 #include "console/core/feature.h"
+#include "console/core/snapshot/storage/dir_contents.h"
+#include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/text/command.h"
+#include "console/core/text/command_completion.h"
 #include "console/core/views/view.h"
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/commands.h"
@@ -60,9 +63,27 @@ static const struct action_ops *const actions[] = {
     &bulk_delete_topics,    nullptr,
 };
 
+static void offer_held_topics(const struct completion *c, const struct model *m)
+{
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        FOR_EACH(item, set_aside_report_of(b)->items, set_aside_report_of(b)->item_count) {
+            if (item->kind == SET_ASIDE_HELD && item->state != SET_ASIDE_ERASING) {
+                completion_offer_name(c, text_or(item->topic, ""));
+            }
+        }
+    }
+}
+
+static const struct placeholder placeholders[] = {
+    {"HELD-TOPIC...", .offer = offer_held_topics, .prompt_parts = 1u << MODEL_SET_ASIDE},
+    {.names = nullptr},
+};
+
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
+
 const struct feature feature_topics = {
     .name = "topics",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
     .actions = actions,
 };

@@ -1,5 +1,7 @@
 #include "console/core/feature.h"
+#include "console/core/snapshot/transactions.h"
 #include "console/core/text/command.h"
+#include "console/core/text/command_completion.h"
 #include "console/core/views/view.h"
 #include "console/features/transactions/kinds.h"
 
@@ -30,9 +32,23 @@ static const struct action_ops *const actions[] = {
     nullptr,
 };
 
+static void offer_transactions(const struct completion *c, const struct model *m)
+{
+    for (int i = 0; i < m->transactions.count; i++) {
+        completion_offer_name(c, m->transactions.items[i].name);
+    }
+}
+
+static const struct placeholder placeholders[] = {
+    {"TXN", .offer = offer_transactions, .shell_parts = 1u << MODEL_TRANSACTIONS},
+    {.names = nullptr},
+};
+
+static const struct feature_grammar grammar = {
+    .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
+
 const struct feature feature_transactions = {
     .name = "transactions",
-    .grammar =
-        &(const struct feature_grammar){.nouns = nouns, .commands = commands, .aliases = aliases},
+    .grammar = &grammar,
     .actions = actions,
 };

@@ -23,7 +23,9 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+static const struct feature_grammar grammar = {.commands = commands};
+
 const struct feature feature_what_if = {
     .name = "what_if",
-    .grammar = &(const struct feature_grammar){.commands = commands},
+    .grammar = &grammar,
 };
