@@ -23,7 +23,7 @@
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/poller/identify_contexts.h"
 #include "console/core/term/host_data.h"
-#include "console/core/text/connector_secrets.h"
+#include "console/core/text/secret_text.h"
 
 /* Prints an error and returns the exit status for invalid usage. That status is normally 2, but for
  * a check 2 means "critical", so "unknown" is returned instead. */
@@ -117,12 +117,12 @@ static void configure_allocator(void)
 #endif
 }
 
-/* Any KEY=VALUE may be a password of a connector's plug-in, so the process list shows no value. */
+/* Any KEY=VALUE may be a password, even with an unknown KEY, so the process list shows no value. */
 static size_t public_argument_size(const char *argument)
 {
     LOCAL_ARENA(arena);
     size_t size = 0;
-    const char *masked = connector_secret_mask(&arena, "", argument, NULL);
+    const char *masked = secret_text_mask(&arena, "", argument);
     /* USER:PASSWORD@HOST may lack a scheme. */
     size_t limit = strcspn(argument, strchr(argument, '@') != NULL ? "=:" : "=");
     while (size <= limit && argument[size] != '\0' && argument[size] == masked[size]) {

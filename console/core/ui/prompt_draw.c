@@ -1,7 +1,7 @@
 /* Draws the prompt, and above it the search results, or the command's usage and arguments. */
 
 #include "console/core/term/panel.h"
-#include "console/core/text/connector_secrets.h"
+#include "console/core/text/secret_text.h"
 #include "console/core/ui/ui_internal.h"
 #include "console/features/connect/facts.h"
 
@@ -21,10 +21,10 @@ static char *mask_input(struct arena *arena, const struct ui *ui, const struct c
         char *equals = strchr(text + (w->words[i] - w->copy), '=');
         size_t end = i + 1 < w->count ? (size_t)(w->words[i + 1] - w->copy) - 1 : strlen(text);
         if (value != NULL && equals != NULL &&
-            (w->is_truncated || connector_secret_mask(arena, key, value, NULL) != value ||
+            (w->is_truncated || secret_text_mask(arena, key, value) != value ||
              (c != NULL &&
               ARRAY_ANY(s, c->config, c->config_count,
-                        str_equal(s->name, key) && str_equal(s->value, CONNECTOR_SECRET_MASK))))) {
+                        str_equal(s->name, key) && str_equal(s->value, SECRET_TEXT_MASK))))) {
             memset(equals + 1, '*', end - MIN(end, (size_t)(equals + 1 - text)));
         }
     }

@@ -6,7 +6,7 @@
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/snapshot/transactions.h"
-#include "console/core/text/connector_secrets.h"
+#include "console/core/text/secret_text.h"
 #include "console/core/text/security_syntax.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/ui_internal.h"
@@ -263,7 +263,7 @@ static const char *format_edit_connector(struct arena *arena, const struct objec
     const char *line =
         arena_printf(arena, "connector %s %s %s%s", a.verb, command_quote(arena, o->name),
                      a.name == NULL ? "" : command_quote(arena, a.name), a.name == NULL ? "" : "=");
-    bool is_shown = a.value != NULL && strstr(a.value, CONNECTOR_SECRET_MASK) == NULL &&
+    bool is_shown = a.value != NULL && strstr(a.value, SECRET_TEXT_MASK) == NULL &&
                     str_equal(a.value, TEXT_SAFE(a.value));
     return is_shown ? append_value(arena, line, a.value) : line;
 }

@@ -6,7 +6,9 @@
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/topics.h"
 #include "console/core/app/output/print_view_once.h"
-#include "console/core/text/connector_secrets.h"
+#include "console/core/poller/session.h"
+#include "console/core/text/secret_text.h"
+#include "console/core/text/secret_text.h"
 
 enum { INCOMPLETE = 3, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
 
@@ -97,10 +99,10 @@ static int print_settings(const struct bundle_part *part, const struct options *
     }
     FOR_EACH_ITEM(config, described->items->configs) {
         const char *value =
-            config->is_sensitive ? CONNECTOR_SECRET_MASK : text_or(config->value, "");
+            config->is_sensitive ? SECRET_TEXT_MASK : text_or(config->value, "");
         const char *line = arena_printf(
             admin.arena, "%s%s=%s", config->source == DEFAULT_CONFIG ? "#" : "", config->name,
-            connector_secret_mask(admin.arena, config->name, value, NULL));
+            secret_text_mask(admin.arena, config->name, value));
         LOCAL_BYTES(escaped);
         printable_append_escaped(&escaped, line, strlen(line));
         printf("%.*s\n", (int)escaped.size, (const char *)escaped.data);

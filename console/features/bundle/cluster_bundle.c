@@ -17,7 +17,7 @@
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
 #include "console/core/app/options.h"
-#include "console/core/text/connector_secrets.h"
+#include "console/core/text/secret_text.h"
 #include "console/features/bundle/bundle_parts.h"
 #include "console/features/bundle/commands.h"
 
@@ -48,7 +48,7 @@ struct bundle {
 static void mask_json(json_t *value)
 {
     LOCAL_ARENA(arena);
-    const char *masked = connector_secret_mask(&arena, "", json_string_value(value), NULL);
+    const char *masked = secret_text_mask(&arena, "", json_string_value(value));
     if (masked != json_string_value(value)) {
         json_string_set_nocheck(value, masked);
     }
@@ -82,7 +82,7 @@ static void append_masked(struct bytes *text, struct bytes *to)
             int size = (int)strcspn(line, "\n");
             size += line[size] == '\n';
             char *copy = arena_printf(&arena, "%.*s", size, line);
-            bytes_printf(to, "%s", connector_secret_mask(&arena, "", copy, NULL));
+            bytes_printf(to, "%s", secret_text_mask(&arena, "", copy));
             line += size;
         }
     }

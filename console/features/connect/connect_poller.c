@@ -88,7 +88,7 @@ static void on_connect_listing(struct connect_source *s, UNUSED const char *name
     s->listing_bytes = r->error == ERR_TOO_LARGE ? 2 * CONNECT_MAX_BYTES : r->body_bytes;
     if (r->error != ERR_NONE) {
         LOCAL_ARENA(arena);
-        text_format(s->error, "%s", connector_secret_mask(&arena, "", r->message, NULL));
+        text_format(s->error, "%s", secret_text_mask(&arena, "", r->message));
         return;
     }
     if (r->body != NULL) {

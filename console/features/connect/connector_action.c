@@ -37,9 +37,9 @@ struct connector_request {
 bool connector_is_masked(const char *key, const char *value)
 {
     LOCAL_ARENA(arena);
-    return value != NULL && (strstr(value, CONNECTOR_SECRET_MASK) != NULL ||
-                             (value[strspn(value, "*")] == '\0' &&
-                              connector_secret_mask(&arena, key, value, NULL) != value));
+    return value != NULL &&
+           (strstr(value, SECRET_TEXT_MASK) != NULL ||
+            (value[strspn(value, "*")] == '\0' && secret_text_mask(&arena, key, value) != value));
 }
 
 json_t *connector_new_object(struct action_query *q)
@@ -68,7 +68,7 @@ static enum err add_property(void *ctx, const struct property *property, struct 
     } else {
         LOCAL_ARENA(arena);
         bool is_secret =
-            connector_secret_mask(&arena, property->key, property->value, NULL) != property->value;
+            secret_text_mask(&arena, property->key, property->value) != property->value;
         e = written_value_check(property->key, property->written, WRITTEN_UTF8_PROPERTY, is_secret,
                                 text);
     }

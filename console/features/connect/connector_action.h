@@ -4,7 +4,7 @@
 #pragma once
 
 #include "console/core/engine/action_ops.h"
-#include "console/core/text/connector_secrets.h"
+#include "console/features/connect/connector_secrets.h"
 #include "console/features/connect/facts.h"
 
 struct rest_response;

@@ -109,9 +109,9 @@ static bool merge_settings(struct action_query *q, struct connector *c,
         const char *now = JSON_TEXT(c->config, v->key);
         bool is_masked = connector_is_masked(v->key, v->value);
         /* A value that was copied from this console's output stands for the current one. */
-        const char *shown = connector_secret_mask(&q->arena, v->key, now, NULL);
+        const char *shown = secret_text_mask(&q->arena, v->key, now);
         if (is_masked && !str_equal(v->value, shown) &&
-            (now == NULL || !str_equal(v->value, CONNECTOR_SECRET_MASK))) {
+            (now == NULL || !str_equal(v->value, SECRET_TEXT_MASK))) {
             return ERR_FAIL(&q->error, false,
                             "the value of %s is masked; give the secret itself, or a placeholder "
                             "such as ${file:PATH:KEY}",

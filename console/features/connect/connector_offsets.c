@@ -191,7 +191,7 @@ static bool refuse_sink_offset(struct action_plan *plan, const struct connector 
                             offset, v->key, p->log_start_offset, p->high_watermark);
 }
 
-#define MASKED_OFFSET(plan, text) connector_secret_mask(&(plan)->arena, "", text, NULL)
+#define MASKED_OFFSET(plan, text) secret_text_mask(&(plan)->arena, "", text)
 
 /* Plans the normalized change `v`. `given` is its partition as it was typed or recorded. */
 static void add_change(struct action_plan *plan, const struct connector *c, const char *given,

@@ -50,7 +50,7 @@ static void read_listing(struct action_query *q, const struct rest_response *r, 
     const char *error = r->error != ERR_NONE
                             ? connect_parse_error(&q->arena, r)
                             : connect_parse_listing(&q->arena, &set->listing, &set->all);
-    err_set(&q->error, "%s", connector_secret_mask(&q->arena, "", text_or(error, ""), NULL));
+    err_set(&q->error, "%s", secret_text_mask(&q->arena, "", text_or(error, "")));
     ARRAY_SORT(set->all.connectors, set->all.connector_count, connector_compare);
 }
 

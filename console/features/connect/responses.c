@@ -231,8 +231,7 @@ static const char *format_offset_part(struct arena *arena, const json_t *part)
 {
     LOCAL_ARENA(scratch);
     AUTO_FREE char *text = json_dumps(part, JSON_COMPACT | JSON_ENCODE_ANY);
-    return copy_shortened(arena,
-                          connector_secret_mask(&scratch, "", text != NULL ? text : "", NULL),
+    return copy_shortened(arena, secret_text_mask(&scratch, "", text != NULL ? text : ""),
                           CONNECT_TEXT_BYTES);
 }
 

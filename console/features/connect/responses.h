@@ -2,7 +2,7 @@
  * allocated in `arena`, and have their secrets masked. Source: KIP-465, 558, 769 and 875. */
 #pragma once
 
-#include "console/core/text/connector_secrets.h"
+#include "console/features/connect/connector_secrets.h"
 #include "console/features/connect/facts.h"
 
 enum {

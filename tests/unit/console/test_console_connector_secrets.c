@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-#include "console/core/text/connector_secrets.h"
+#include "console/features/connect/connector_secrets.h"
 #include "tests/support/test_main.h"
 
 #define RANDOM           "f4k3F4K3f4k3F4K3f4k3F4K3"
@@ -84,11 +84,11 @@ static void test_masks_values(UNUSED void **state)
 {
     LOCAL_ARENA(arena);
     for (size_t i = 0; i < ARRAY_LENGTH(values); i++) {
-        const char *masked = connector_secret_mask(&arena, values[i][0], values[i][1], NULL);
+        const char *masked = secret_text_mask(&arena, values[i][0], values[i][1]);
         assert_string_equal(masked, values[i][values[i][2] != NULL ? 2 : 1]);
         assert_int_equal(masked == values[i][1], values[i][2] == NULL);
         /* A bundle masks the output of commands again. */
-        assert_string_equal(connector_secret_mask(&arena, values[i][0], masked, NULL), masked);
+        assert_string_equal(secret_text_mask(&arena, values[i][0], masked), masked);
     }
 }
 
@@ -142,7 +142,7 @@ static void test_masks_whole_message_with_too_many_secrets(UNUSED void **state)
     const char *text = "";
     for (int count = 1; count <= 257; count++) {
         text = arena_printf(&arena, "%spwd=tiger;", text);
-        const char *masked = connector_secret_mask(&arena, "", text, NULL);
+        const char *masked = secret_text_mask(&arena, "", text);
         assert_null(strstr(masked, "tiger"));
         assert_int_equal(str_equal(masked, "[hidden]"), count == 257);
     }

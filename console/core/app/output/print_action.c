@@ -9,7 +9,7 @@
 #include "console/core/engine/copy_progress.h"
 #include "console/core/engine/intent.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/core/text/connector_secrets.h"
+#include "console/core/text/secret_text.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
 
@@ -138,7 +138,7 @@ const char *print_connection_options(const struct target *t, struct arena *arena
             /* A URL may contain a password. */
             kafka_command_option(&out, TEXT_FORMAT("--%s", set->option),
                                  ends_with(set->name, ".url")
-                                     ? connector_secret_mask(arena, "", set->value, NULL)
+                                     ? secret_text_mask(arena, "", set->value)
                                      : set->value);
         }
     }

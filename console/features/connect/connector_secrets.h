@@ -1,16 +1,12 @@
 /* Hides the secrets in a connector's config, which Kafka Connect returns in clear text.
  *
- * A whole value is secret if its type is PASSWORD or cannot be read, or if its key suggests that.
- * Any other text may contain secrets, as in "//user:SECRET@host", "password=SECRET",
- * "Bearer SECRET", a private key or a webhook's path. A config provider's placeholder, such as
- * ${file:/etc/db:password}, is not a secret (KIP-297). */
+ * A whole value is secret if its type is PASSWORD or cannot be read. secret_text.h finds the other
+ * secrets, by their keys and by patterns. */
 #pragma once
 
 #include <jansson.h>
 
-#include "common/base/prelude.h"
-
-#define CONNECTOR_SECRET_MASK "[hidden]"
+#include "console/core/text/secret_text.h"
 
 struct connector_secrets {
     /* Maps a plug-in's class to an object whose keys are its passwords; those of "" apply to every
@@ -26,8 +22,7 @@ enum connector_secrecy connector_secret_classify(const struct connector_secrets 
                                                  const char *key);
 /* Returns true if some setting is masked only because its type is unknown. */
 bool connector_secret_lacks_types(const struct connector_secrets *s);
-/* Returns `value` itself if it is NULL or has no secret, and otherwise a masked copy. For free
- * text, such as a URL, `key` is "". Without `s`, only names and patterns count. */
+/* Like secret_text_mask(), with the types of `s`. */
 const char *connector_secret_mask(struct arena *arena, const char *key, const char *value,
                                   const struct connector_secrets *s);
 /* Masks an error or a stack trace, which may quote the configs. Returns `text` or a copy. */

@@ -1,10 +1,9 @@
-#include "console/core/text/connector_secrets.h"
+#include "console/core/text/secret_text.h"
 
-#include "console/base/json_strings.h"
 #include "console/base/text_format.h"
 
-/* With more than MAX_SCRUBBED_SECRETS, a connector's messages are masked as a whole. */
-enum { MAX_SCRUBBED_SECRETS = 256, SECRET_NAME_BYTES = 64, MAX_PLUGIN_CLASSES = 1000 };
+/* With more than MAX_SCRUBBED_SECRETS, a text is masked as a whole. */
+enum { MAX_SCRUBBED_SECRETS = 256, SECRET_NAME_BYTES = 64 };
 
 #define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
 /* The characters of a bearer token (RFC 6750), without its padding. */
@@ -241,92 +240,21 @@ static const char *find_secret_path(const char *text, size_t *size)
 static const char *(*const finders[])(const char *text, size_t *size) = {
     embedded_secret, find_private_key, find_token, find_secret_path};
 
-static enum connector_secrecy classify_in_plugin(json_t *types, const char *plugin,
-                                                 const char *name)
-{
-    char class_name[TEXT_MAX];
-    /* Kafka trims the name of a class. */
-    if (plugin == NULL || sscanf(plugin, "%500s", class_name) != 1) {
-        return CONNECTOR_UNTYPED;
-    }
-    const json_t *passwords = json_object_get(types, class_name);
-    if (passwords == NULL && json_object_size(types) < MAX_PLUGIN_CLASSES) {
-        json_object_set(types, class_name, json_null());
-    }
-    return !json_is_object(passwords)                 ? CONNECTOR_UNTYPED
-           : json_object_get(passwords, name) != NULL ? CONNECTOR_PASSWORD
-                                                      : CONNECTOR_PLAIN;
-}
-
-/* A setting belongs to the connector, and may also belong to a converter or a transformation. */
-static enum connector_secrecy classify_in_config(json_t *types, const json_t *config,
-                                                 const char *key)
-{
-    static const char *const standard[] = {"name",         "connector.class", "tasks.max", "topics",
-                                           "topics.regex", "transforms",      "predicates"};
-    const char *value = JSON_TEXT(config, key);
-    bool is_step = starts_with(key, "transforms.") || starts_with(key, "predicates.");
-    bool is_nested = is_step || starts_with(key, "key.converter.") ||
-                     starts_with(key, "value.converter.") || starts_with(key, "header.converter.");
-    if (value == NULL || str_equal(value, "true") || str_equal(value, "false") ||
-        ends_with(key, is_step ? ".type" : ".converter") ||
-        ARRAY_ANY(name, standard, ARRAY_LENGTH(standard), str_equal(*name, key))) {
-        return CONNECTOR_PLAIN;
-    }
-    enum connector_secrecy result =
-        classify_in_plugin(types, JSON_TEXT(config, "connector.class"), key);
-    bool has_plugin = !is_nested;
-    for (const char *dot = key; (dot = strchr(dot, '.')) != NULL && dot - key < TEXT_MAX; dot++) {
-        const char *selector = TEXT_FORMAT("%.*s%s", (int)(dot - key), key, is_step ? ".type" : "");
-        const char *plugin = JSON_TEXT(config, selector);
-        /* An alias may have dots, but transforms.a.target.type=unix selects no plug-in. */
-        if (plugin != NULL && (is_step ? !has_plugin || strchr(plugin, '.') != NULL
-                                       : ends_with(selector, ".converter"))) {
-            result = MAX(result, classify_in_plugin(types, plugin, dot + 1));
-            has_plugin = true;
-        }
-    }
-    return has_plugin ? result : MAX(result, CONNECTOR_UNTYPED);
-}
-
-enum connector_secrecy connector_secret_classify(const struct connector_secrets *s, const char *key)
-{
-    enum connector_secrecy result = CONNECTOR_PLAIN;
-    FOR_EACH(config, s->configs, ARRAY_LENGTH(s->configs)) {
-        result = MAX(result, classify_in_config(s->types, *config, key));
-    }
-    return json_object_get(json_object_get(s->types, ""), key) != NULL ? CONNECTOR_PASSWORD
-                                                                       : result;
-}
-
-bool connector_secret_lacks_types(const struct connector_secrets *s)
-{
-    bool lacks = false;
-    FOR_EACH(config, s->configs, ARRAY_LENGTH(s->configs)) {
-        JSON_FOR_EACH_KEY(key, *config) {
-            lacks |= classify_in_config(s->types, *config, key) == CONNECTOR_UNTYPED;
-        }
-    }
-    return lacks;
-}
-
-static bool is_wholly_secret(const char *key, const char *value, const struct connector_secrets *s)
+bool secret_text_is_whole(const char *key, const char *value, bool has_secret_type)
 {
     bool is_webhook = strcasestr(key, "webhook") != NULL && strstr(value, "://") != NULL &&
                       strstr(value, "${") == NULL;
     /* A JAAS config with placeholders has its options masked one by one. */
-    return ((s != NULL && connector_secret_classify(s, key) != CONNECTOR_PLAIN) ||
-            names_secret(key, strlen(key), value) || is_webhook) &&
+    return (has_secret_type || names_secret(key, strlen(key), value) || is_webhook) &&
            value[placeholders_size(value)] != '\0' &&
            !(ends_with(key, "jaas.config") && strstr(value, "${") != NULL);
 }
 
-const char *connector_secret_mask(struct arena *arena, const char *key, const char *value,
-                                  const struct connector_secrets *s)
+const char *secret_text_mask(struct arena *arena, const char *key, const char *value)
 {
-    return value != NULL && is_wholly_secret(key, value, s)
-               ? arena_strdup(arena, CONNECTOR_SECRET_MASK)
-               : connector_secret_scrub(arena, value, &(struct connector_secrets){0});
+    return value != NULL && secret_text_is_whole(key, value, false)
+               ? arena_strdup(arena, SECRET_TEXT_MASK)
+               : secret_text_scrub(arena, value, NULL, 0);
 }
 
 /* Zeroes the bytes of `copy` at which `text` has the secret, which a plug-in receives trimmed. */
@@ -340,9 +268,8 @@ static void erase_occurrences(const char *text, char *copy, const char *secret, 
     size = strlen(secret);
     for (const char *at = text; size > 0 && (at = strstr(at, secret)) != NULL; at += size) {
         /* A secret that is shorter than the mask also occurs inside ordinary words. */
-        if (size >= strlen(CONNECTOR_SECRET_MASK) ||
-            ((at == text || !isalnum((unsigned char)at[-1])) &&
-             !isalnum((unsigned char)at[size]))) {
+        if (size >= strlen(SECRET_TEXT_MASK) || ((at == text || !isalnum((unsigned char)at[-1])) &&
+                                                 !isalnum((unsigned char)at[size]))) {
             memset(copy + (at - text), 0, size);
         }
     }
@@ -364,8 +291,8 @@ static void erase_found_secrets(const char *text, char *copy, const char *source
     }
 }
 
-const char *connector_secret_scrub(struct arena *arena, const char *text,
-                                   const struct connector_secrets *s)
+const char *secret_text_scrub(struct arena *arena, const char *text,
+                              const struct quoted_value *values, int count)
 {
     LOCAL_BYTES(out);
     int left = MAX_SCRUBBED_SECRETS;
@@ -374,22 +301,19 @@ const char *connector_secret_scrub(struct arena *arena, const char *text,
     }
     /* Every search reads the original, because secrets can overlap. */
     AUTO_FREE char *copy = mem_strdup(text);
-    FOR_EACH(config, s->configs, ARRAY_LENGTH(s->configs)) {
-        JSON_FOR_EACH_KEY(key, *config) {
-            const char *value = JSON_TEXT(*config, key);
-            if (value != NULL && is_wholly_secret(key, value, s) && left-- > 0) {
-                erase_occurrences(text, copy, value, strlen(value));
-            }
-            erase_found_secrets(text, copy, text_or(value, ""), &left);
+    FOR_EACH(value, values, count) {
+        if (value->is_secret && left-- > 0) {
+            erase_occurrences(text, copy, value->text, strlen(value->text));
         }
+        erase_found_secrets(text, copy, value->text, &left);
     }
     erase_found_secrets(text, copy, text, &left);
     if (left < 0 || str_equal(copy, text)) {
-        return left < 0 ? CONNECTOR_SECRET_MASK : text;
+        return left < 0 ? SECRET_TEXT_MASK : text;
     }
     for (size_t i = 0; text[i] != '\0'; i += MAX(strlen(copy + i), 1)) {
         bool starts_secret = copy[i] == '\0' && (i == 0 || copy[i - 1] != '\0');
-        bytes_printf(&out, "%s", starts_secret ? CONNECTOR_SECRET_MASK : copy + i);
+        bytes_printf(&out, "%s", starts_secret ? SECRET_TEXT_MASK : copy + i);
     }
     return arena_printf(arena, "%.*s", (int)out.size, (const char *)out.data);
 }
