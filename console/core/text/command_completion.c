@@ -1,6 +1,7 @@
 #include "console/core/text/command_completion.h"
 
 #include "console/core/feature.h"
+#include "console/core/snapshot/storage/dir_contents.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {
