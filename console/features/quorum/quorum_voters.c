@@ -73,8 +73,8 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
                 spec->entry->id);
         return ERR_UNSUPPORTED;
     }
-    *(struct voter_change *)spec->data =
-        (struct voter_change){row->from_text != NULL ? row->detail : NULL, row->from_text};
+    *(struct voter_change *)spec->data = (struct voter_change){
+        row->from_text != NULL ? row->detail : NULL, .directory_id = row->from_text};
     return ERR_NONE;
 }
 

@@ -10,10 +10,10 @@
 
 static const struct command_noun nouns[] = {
     {"user", "credentials", .takes_passwords = true, .position = 80},
-    {"acl", "access rights"},
-    {"quota", "limits for clients"},
+    {"acl", "access rights", .position = 90},
+    {"quota", "limits for clients", .position = 100},
     {"policy", "rules for topics", .position = 180},
-    {"token", "delegation tokens"},
+    {"token", "delegation tokens", .position = 190},
     {.name = nullptr},
 };
 

@@ -9,7 +9,6 @@
 #include "console/core/snapshot/state_topics.h"
 #include "console/core/text/shared_options.h"
 #include "console/features/settings/config_list.h"
-#include "console/features/settings/resource_requests.h"
 #include "console/features/topics/commands.h"
 #include "console/features/topics/kinds.h"
 

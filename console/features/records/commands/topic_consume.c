@@ -529,7 +529,7 @@ static int consume_each(const struct topic_names *names, struct record_output *o
     }
     record_output_finish(output);
     output->topic = NULL;
-    bool is_at_limit = output->count > 0 && output->count == one.records.limit;
+    bool is_at_limit = output->count > 0 && output->count == record_options_of(&one)->limit;
     failed += is_at_limit ? 0 : names->count - started;
     if (failed > 0) {
         PRINT_ERROR("INCOMPLETE: %zu of %zu topics were not read completely", failed, names->count);
