@@ -1,4 +1,5 @@
 """A SOCKS5 proxy for tests, with a private host name table and one thread per connection."""
+import contextlib
 import select
 import socket
 import threading
@@ -21,12 +22,14 @@ class Proxy:
             threading.Thread(target=self.serve, args=(client,), daemon=True).start()
 
     def serve(self, client):
-        with client:
+        with client, contextlib.suppress(ConnectionError):  # A client may give up at any time.
             stream = client.makefile('rb')
-            if stream.read(3) != b'\x05\x01\x00':
+            if stream.read(1) != b'\x05' or 0 not in stream.read(stream.read(1)[0]):  # Method 0 needs no login.
                 return
             client.sendall(b'\x05\x00')
-            kind = stream.read(4)[3]
+            if len(head := stream.read(4)) < 4:
+                return
+            kind = head[3]
             host = stream.read(stream.read(1)[0]).decode() if kind == 3 else socket.inet_ntoa(stream.read(4))
             port = int.from_bytes(stream.read(2), 'big')
             self.requests.append('%s:%d' % (host, port))
