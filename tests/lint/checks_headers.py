@@ -5,7 +5,8 @@ The functions and variables of fetch_consumer.c are declared in one of these pla
 - a header of its name: fetch_consumer.h, or fetch.h or fetch_internal.h, which all files fetch_*.c may share;
 - the one public or the one internal header of its folder, or of a folder above it;
 - its folder's extension.h, which has what the implementation of the module's hooks may use;
-- a header that lists the entries of a table, such as the console's commands.
+- a header that lists the entries of a table, such as the broker's settings;
+- in a feature of the console, the header for one aspect of the whole feature, such as commands.h.
 """
 
 import os
@@ -58,12 +59,11 @@ INTERNAL_HEADERS = {
 TABLE_HEADERS = {
     "broker/config": "settings_tables.h",
     "console/core/app": "commands.h",
-    "console/core/app/commands": "../commands.h",
-    "console/features/records/commands": "../commands.h",
     "console/core/health": "condition_causes.h",
     "console/core/snapshot/fields": "../fields.h",
     "console/core/ui": "commands.h",
 }
+FEATURE_HEADERS = ("commands.h", "conditions.h", "facts.h", "kinds.h", "screens.h")
 
 # The files are formatted, so only a declaration or a definition at file scope starts in the first column.
 FILE_SCOPE = re.compile(
@@ -92,6 +92,8 @@ def allowed_headers(source):
     yield f"{folder}/extension.h"
     if folder in TABLE_HEADERS:
         yield os.path.normpath(f"{folder}/{TABLE_HEADERS[folder]}")
+    if feature := re.match(r"console/features/\w+/", source):
+        yield from (feature[0] + name for name in FEATURE_HEADERS)
     while folder:
         parent, name = os.path.split(folder)
         yield f"{folder}/{PUBLIC_HEADERS.get(folder, name + '.h')}"

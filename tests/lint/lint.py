@@ -18,6 +18,7 @@ import checks_audit
 import checks_baseline_history
 import checks_complexity
 import checks_determinism
+import checks_features
 import checks_python
 import checks_headers
 import checks_layering
@@ -71,7 +72,8 @@ def run(root, build=None):
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
               + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS
               + checks_complexity.CHECKS + checks_determinism.CHECKS + checks_headers.CHECKS
-              + checks_baseline_history.CHECKS + checks_terms.CHECKS + checks_audit.CHECKS)
+              + checks_baseline_history.CHECKS + checks_terms.CHECKS + checks_audit.CHECKS
+              + checks_features.CHECKS)
     if build:
         checks = checks + checks_layering.MODULE_CHECKS + checks_complexity.MODULE_CHECKS
     exceptions = Exceptions(tree)

@@ -93,17 +93,47 @@ class LintTest(unittest.TestCase):
 
     def test_action_kinds(self):
         text = 'a->spec.ops == &action_elect;\nstrcmp(entry->kind, "elect");\nstrcmp(action_name(a), "elect");\nx = &action_elect;\n'
-        for path in ("console/ui/dialog.c", "console/actions/kinds/elect.c"):
+        for path in ("console/core/ui/dialog.c", "console/features/partitions/elect.c"):
             self.write(path, text)
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "action-kind"],
-                         [("console/ui/dialog.c", line) for line in (1, 2, 3)])
+                         [("console/core/ui/dialog.c", line) for line in (1, 2, 3)])
 
     def test_view_identity(self):
         text = "ops == &view_topics;\nv->id != VIEW_TOPICS;\ncase VIEW_GROUPS:\nid = VIEW_GROUPS;\n"
-        self.write("console/ui/keys.c", text)
-        self.write("console/ui/topics.c", text + "const struct view_ops view_topics = {0};\n")
+        self.write("console/core/ui/keys.c", text)
+        self.write("console/core/ui/topics.c", text + "const struct view_ops view_topics = {0};\n")
         self.assertEqual(sorted((path, line) for rule, path, line in self.found() if rule == "view-identity"),
-                         [("console/ui/keys.c", line) for line in (1, 2, 3)] + [("console/ui/topics.c", 3)])
+                         [("console/core/ui/keys.c", line) for line in (1, 2, 3)] + [("console/core/ui/topics.c", 3)])
+
+    def found_by(self, wanted):
+        return sorted((path, line) for rule, path, line in self.found() if rule == wanted)
+
+    def test_core_names_no_feature(self):
+        text = '#include "console/features/topics/topics.h"\nx = &feature_topics;\nfeature_all(); /* feature_topics */\n'
+        below = ["console/base/a.c", "console/client/a.c", "console/core/ui/a.h"]
+        for path in below + ["console/features/topics/a.c", "console/features/list.c"]:
+            self.write(path, text)
+        self.assertEqual(self.found_by("core-feature"), [(path, line) for path in below for line in (1, 2)])
+
+    def test_private_header_of_a_feature(self):
+        text = "".join(f'#include "console/features/{name}.h"\n' for name in ("topics/topics", "topics/kinds", "mirror/mirror"))
+        for name in ("groups/scan", "topics", "mirror"):
+            self.write(f"console/features/{name}/a.c", text)
+        self.assertEqual(self.found_by("feature-header"), [
+            (f"console/features/{name}/a.c", line) for name, line in (("groups/scan", 2), ("groups/scan", 3), ("mirror", 2), ("topics", 3))])
+
+    def test_wire_messages(self):
+        wrong = ["console/core/engine/a.c", "console/features/mirror/a.c", "console/features/topics/a.h"]
+        for path in wrong + ["broker/a.c", "console/client/admin/a.c", "console/core/poller/responses/a.c",
+                             "console/features/backups/polling.c", "console/features/mirror/copy/a.c"]:
+            self.write(path, '#include "common/wire/wire.h"\n#include "common/wire/messages/metadata.h"\n')
+        self.assertEqual(self.found_by("wire-message"), [(path, 2) for path in wrong])
+
+    def test_declaration_in_a_header_of_the_feature(self):
+        self.write("console/features/topics/scan/list.c", "int list_run(void)\n{\n}\n")
+        for name in ("topics/commands", "groups/commands", "topics/other"):
+            self.write(f"console/features/{name}.h", "int list_run(void);\n")
+        self.assertEqual(self.found_by("declaration"), [("console/features/groups/commands.h", 1), ("console/features/topics/other.h", 1)])
 
     def test_backup_reach(self):
         self.write("broker/backup/own.h", '#include "broker/tier/extension.h"\n#include "broker/tier/tier_internal.h"\n')
@@ -159,7 +189,7 @@ class LintTest(unittest.TestCase):
 
     def test_setting_names(self):
         self.write("broker/config/settings_x.c", '    TEXT("a.b", LONG, "1", IMPLEMENTED, 0, ""),\n')
-        self.write("console/cluster/config/client_config.c", '    ROW("map", SETTING_LIST),\n')
+        self.write("console/client/config/client_config.c", '    ROW("map", SETTING_LIST),\n')
         good = 'long a = settings_long(values, "a.b"); /* "a.c" */\n'
         self.write("broker/config/use.c", good)
         self.write("console/use.c", 'int a = settings_list(values, "map").count;\n')
@@ -172,8 +202,8 @@ class LintTest(unittest.TestCase):
         self.expect(("setting-name", "console/use.c", 2))
 
     def test_snapshot_fields(self):
-        tables = "console/model/snapshot/fields/a_fields.c"
-        self.write("console/model/snapshot/model.h", "struct a {\n    int id; /* b; */\n    const char *name;\n};\n")
+        tables = "console/core/snapshot/fields/a_fields.c"
+        self.write("console/core/snapshot/model.h", "struct a {\n    int id; /* b; */\n    const char *name;\n};\n")
         for row, lines in (("{2, AT(name), FIELD_TEXT},", []), ("", [4]), ("{1, AT(name), FIELD_TEXT},", [3]),
                            ("{2, AT(name), FIELD_NUMBER},", [3])):
             self.write(tables, "#define OWNER struct a\n{1, AT(id), FIELD_NUMBER},\n%s\n#undef OWNER\n" % row)
