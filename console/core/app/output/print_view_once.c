@@ -32,9 +32,9 @@
 #include "console/core/text/set_aside_filter.h"
 #include "console/core/views/command_target.h"
 #include "console/features/backups/facts.h"
+#include "console/features/partitions/key_session.h"
 #include "console/features/partitions/partition_detail.h"
 #include "console/features/records/commands/set_aside_consume.h"
-#include "console/features/records/screens/key_session.h"
 
 struct once {
     const struct options *options;

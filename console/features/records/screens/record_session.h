@@ -7,7 +7,7 @@
 
 #include "console/client/config/cluster_context.h"
 #include "console/core/ui/ui.h"
-#include "console/features/records/screens/key_session.h"
+#include "console/features/partitions/key_session.h"
 #include "console/features/records/screens/schema_session.h"
 
 struct record_session {

@@ -1,4 +1,4 @@
-#include "console/features/records/screens/key_session.h"
+#include "console/features/partitions/key_session.h"
 
 #include "console/features/records/scan/scanner.h"
 #include "console/features/records/screens/record_session.h"

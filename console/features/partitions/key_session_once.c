@@ -1,5 +1,5 @@
 /* Samples the keys of a partition for a shell command, on a loop of its own. */
-#include "console/features/records/screens/key_session.h"
+#include "console/features/partitions/key_session.h"
 
 #include "console/client/admin_client.h"
 #include "console/core/poller/session.h"
