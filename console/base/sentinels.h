@@ -8,6 +8,8 @@
 #define MODEL_DENIED  (INT64_MIN + 1) /* The console is not authorized to read the value. */
 #define MODEL_NONE    (INT64_MIN + 2) /* No value exists, e.g. no committed offset. */
 
+enum { ANY_PARTITION = -1 }; /* In place of a partition's index: the whole topic. */
+
 static inline bool model_known(int64_t value)
 {
     return value > MODEL_NONE;

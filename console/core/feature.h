@@ -19,6 +19,7 @@ struct feature {
     const struct feature_polling *polling;     /* core/poller/responses/polling.h */
     const struct health_condition *conditions; /* core/health/health_conditions.h */
     const struct feature_consequences *consequences; /* core/engine/consequences.h */
+    const struct screens *screens;                   /* views/screens.h */
 };
 
 /* Keeps the pointer to `list`, which ends with NULL. Call this once, before main(). */

@@ -48,7 +48,7 @@ NOT_ADVICE = {
     'console/core/snapshot/groups/group_diagnosis.c': ['barnabas '],
     'console/core/ui/command_line.c': ['barnabas ', 'run this command in a shell: barnabas %s'],
     'console/core/ui/menu.c': ['the command would be too long; run barnabas %s in a shell'],
-    'console/core/ui/row_actions.c': ['barnabas '],
+    'console/features/clients/feature.c': ['barnabas '],
     'console/core/ui/status_bars.c': ['barnabas %s'],
 }
 # These states and formats in the documents only look like commands.

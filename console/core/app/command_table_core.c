@@ -3,7 +3,7 @@
 #include "console/core/app/commands.h"
 #include "console/core/app/interactive/console_options.h"
 #include "console/core/app/options.h"
-#include "console/core/app/output/print_view_once.h"
+#include "console/core/app/output/print_contexts.h"
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 

@@ -25,10 +25,6 @@ void help_append_manual(struct bytes *to);
  * These functions report errors on the message line. */
 /* Opens the preview of the command's action. */
 void prompt_options_run_action(struct ui *ui, const struct command_call *call);
-/* Opens the records that "topic consume" would print. */
-void prompt_options_consume(struct ui *ui, const struct command_call *call);
-void prompt_options_events(struct ui *ui, const struct command_call *call);
-void prompt_options_what_if(struct ui *ui, const struct command_call *call);
 
 /* Tab completion for bash and zsh. The generated scripts call back into barnabas for candidates, so
  * they always match the installed version. */

@@ -351,7 +351,6 @@ static enum err prepare_command(struct options *o, struct arena *arena, struct e
     if (o->list.watches && o->replay != NULL) {
         return ERR_FAIL(text, ERR_INVALID, "--watch needs a live cluster; omit --replay");
     }
-    o->view = c->view == NULL ? VIEW_OVERVIEW : view_id_of(c->view);
     const char *const *words = o->words;
     int count = o->word_count;
     RETURN_IF_ERROR(parameter_store_arguments(c->parameters, &words, &count, o->own, arena, text));

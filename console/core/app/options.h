@@ -36,7 +36,6 @@ struct options {
     struct target target;
     enum output_format format;
     struct list_options list;
-    enum view_id view; /* The command's view, if it has one. */
     int64_t timeout_ms;
     bool has_timeout;  /* --timeout was given. */
     int64_t sample_ms; /* --sample: the longest time to observe groups. */

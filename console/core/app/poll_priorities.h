@@ -8,5 +8,3 @@
 /* Returns the scope for a terminal that is `rows` lines
  * high. The caller must free the result or pass it to poll_set_scope(). */
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows);
-/* Adds the configs, log levels or features that a view shows. */
-void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_target *view);

@@ -8,9 +8,9 @@
 #include "console/core/app/commands.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/output/list_options.h"
+#include "console/core/app/output/listing.h"
+#include "console/core/app/output/poll_once.h"
 #include "console/core/app/output/print_action.h"
-#include "console/core/app/output/print_view_once.h"
-#include "console/core/app/poll_priorities.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/kafka_command.h"
@@ -160,13 +160,15 @@ static bool selects_by_pattern(const struct options *o)
 /* The filter is evaluated once, so that no object can join the selection after the preview. */
 static int select_objects(const struct options *o, struct action_spec *spec)
 {
-    struct view_target target = VIEW_TARGET(spec->group[0] != '\0' ? VIEW_GROUPS : VIEW_TOPICS);
-    struct poll_scope scope = {.parts = view_ops_of(target.id)->parts, .everything = true};
+    struct view_target target =
+        VIEW_TARGET(view_named(spec->group[0] != '\0' ? "groups" : "topics"));
+    struct poll_scope scope = {.parts = target.ops->parts, .everything = true};
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
     target.words = o->words;
     target.word_count = selects_by_pattern(o) ? 1 : 0;
-    poll_scope_add_view_settings(&scope, &target);
+    listing_add_to_scope(
+        &(struct view_poll){&target, .shell = o, .connection = &o->target, .scope = &scope});
     if (poll_snapshot_once(o, &scope, explicit_sample_ms, &m, why) != 0) {
         return RUN_ACTION_USAGE;
     }

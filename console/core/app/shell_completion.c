@@ -2,7 +2,7 @@
 
 #include "console/client/config/connection_options.h"
 #include "console/core/app/command_table.h"
-#include "console/core/app/output/print_view_once.h"
+#include "console/core/app/output/poll_once.h"
 #include "console/core/poller/services.h"
 #include "console/core/term/filter.h"
 #include "console/core/text/command_completion.h"
@@ -152,7 +152,7 @@ static void offer_columns(const char *typed, const struct typed_line *line)
     struct prompt_choices choices = {0};
     struct table t;
     struct view_section shown =
-        view_target_section(&VIEW_TARGET(view_id_of(ops), .section = call.command->section));
+        view_target_section(&VIEW_TARGET(ops, .section = call.command->section));
     table_init(&t, shown.columns, shown.column_count);
     t.fields = shown.fields;
     snprintf(choices.word, sizeof choices.word, "%s", typed + start);

@@ -77,7 +77,7 @@ enum input {
     INPUT_SWAP_COLUMNS,
     INPUT_HELP,
     INPUT_QUIT,
-    /* The table in console/core/ui/row_actions.c gives the effect of these on each kind of object. */
+    /* The rows of the menu (ui/row_actions.h) give the effect of these on each kind of object. */
     INPUT_FIRST_OF_OBJECT,
     INPUT_CREATE = INPUT_FIRST_OF_OBJECT,
     INPUT_EDIT,

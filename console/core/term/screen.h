@@ -71,9 +71,9 @@ enum target_kind {
     TARGET_NONE,
     TARGET_ROW,    /* An index into the `shown` rows of the current view's table. */
     TARGET_COLUMN, /* A column of that table. */
-    TARGET_VIEW,   /* An enum view_id. */
+    TARGET_VIEW,   /* A tab, as an index for page_tab_at(). */
     TARGET_SUBTAB, /* A sub-tab of the current page. */
-    TARGET_ACTION, /* An entry of the menu, as an index into row_actions. */
+    TARGET_ACTION, /* An entry of the menu, as an index into row_actions_all(). */
     TARGET_CHOICE  /* An entry of the sort picker. */
 };
 /* Makes `area` clickable until the next screen_begin. */

@@ -71,7 +71,7 @@ static void add_marks(const struct ui *ui, struct action_spec *spec)
         if (row_selection_has(&v->table.marks, row->id.name, row->id.number)) {
             spec->marks[spec->mark_count++] = (struct action_mark){
                 arena_strdup(&spec->arena, row->id.name),
-                (v->ops->rows & (OBJECT_TOPIC | OBJECT_GROUP)) != 0 ? -1 : (int32_t)row->id.number};
+                object_is_changed_in_bulk(v->ops->rows) ? -1 : (int32_t)row->id.number};
         }
     }
 }
@@ -106,13 +106,13 @@ static void start_election(struct ui *ui, const struct object *o, bool is_forced
 {
     LOCAL_ARENA(arena);
     struct action_spec spec;
-    bool is_in_topic = o->kind == OBJECT_TOPIC || o->kind == OBJECT_PARTITION;
-    if (marked_count(ui) > 0 && !is_in_topic && o->kind != OBJECT_BROKER) {
+    bool is_in_topic = o->kind == &object_topic || o->kind == &object_partition;
+    if (marked_count(ui) > 0 && !is_in_topic && o->kind != &object_broker) {
         UI_WARN(ui, "an election from this view covers the whole cluster; press U to unmark rows");
         return;
     }
     const char *name = !is_in_topic || o->name == NULL ? NULL
-                       : o->kind == OBJECT_TOPIC
+                       : o->kind == &object_topic
                            ? o->name
                            : arena_printf(&arena, "%s:%d", o->name, (int)o->number);
     if (!parse(ui, &spec, command_named(ui->grammar, "partition elect"),
@@ -121,7 +121,7 @@ static void start_election(struct ui *ui, const struct object *o, bool is_forced
     }
     if (o->name == NULL) {
         add_marks(ui, &spec);
-    } else if (o->kind == OBJECT_BROKER) {
+    } else if (o->kind == &object_broker) {
         spec.broker = (int32_t)o->number;
     }
     open_action(ui, &spec);
@@ -135,7 +135,7 @@ void action_dialog_elect(struct ui *ui, const struct object *o)
 /* Returns the change that a command names, or else the selected one, or else "last". */
 static const char *change_id(const struct ui *ui, const char *const words[], int count)
 {
-    return count > 0 ? words[0] : text_or(object_find(ui_view(ui), OBJECT_CHANGE).name, "last");
+    return count > 0 ? words[0] : text_or(object_find_argument(ui_view(ui), "ID|last"), "last");
 }
 
 static bool takes(const struct command *c, const char *first_arguments)
@@ -146,24 +146,24 @@ static bool takes(const struct command *c, const char *first_arguments)
 static bool shows_group(const struct ui *ui)
 {
     const struct view_ops *ops = ui_view(ui)->ops;
-    return ops->rows == OBJECT_GROUP || ops->object == OBJECT_GROUP;
+    return ops->rows == &object_group || ops->object == &object_group;
 }
 
 /* Returns the kind of the first argument if it was omitted. To tell "earliest my-topic" from
  * "my-group earliest" on a group screen, the first of two arguments is a group only if it exists.
  */
-static enum object_kind find_omitted(const struct ui *ui, const struct command *c,
-                                     const char *const words[], int count)
+static const struct object_kind *find_omitted(const struct ui *ui, const struct command *c,
+                                              const char *const words[], int count)
 {
     if (takes(c, "GROUP TO ") &&
         (count < 2 || (count == 2 && shows_group(ui) &&
                        model_find_group(ui_displayed_model(ui), words[0]) == NULL))) {
-        return OBJECT_GROUP;
+        return &object_group;
     }
     if (takes(c, "TOPIC-PARTITION") && (count == 0 || strpbrk(words[0], ":-/") == NULL)) {
-        return OBJECT_PARTITION;
+        return &object_partition;
     }
-    return count == 0 && strcmp(c->synopsis, "BROKER") == 0 ? OBJECT_BROKER : OBJECT_NONE;
+    return count == 0 && strcmp(c->synopsis, "BROKER") == 0 ? &object_broker : NULL;
 }
 
 /* Returns true if the marked rows limit the command to some partitions. */
@@ -179,8 +179,10 @@ static bool takes_marks(const struct ui *ui, const struct command *c, const char
 static bool names_marked_rows(const struct ui *ui, const struct command *c,
                               const struct action_spec *spec)
 {
-    enum object_kind rows = ui_view(ui)->ops->rows;
-    const char *name = rows == OBJECT_TOPIC ? spec->topic : rows == OBJECT_GROUP ? spec->group : "";
+    const struct object_kind *rows = ui_view(ui)->ops->rows;
+    const char *name = rows == &object_topic   ? spec->topic
+                       : rows == &object_group ? spec->group
+                                               : "";
     return marked_count(ui) > 0 && str_equal(name, MARKED_ARGUMENT) &&
            command_list_contains(c->options, "filter");
 }
@@ -197,11 +199,11 @@ static void start_command(struct ui *ui, const struct command *c, struct action_
     struct command form =
         command_for_arguments(c, words, takes(c, "GROUP TO ") && shows_group(ui) ? 0 : count);
     c = &form;
-    enum object_kind omitted = find_omitted(ui, c, words, count);
+    const struct object_kind *omitted = find_omitted(ui, c, words, count);
     if (count == 0 && takes(c, "ID|last")) {
         named[count++] = change_id(ui, words, 0);
         words = named;
-    } else if (omitted != OBJECT_NONE) {
+    } else if (omitted != NULL) {
         struct object o = object_find(ui_view(ui), omitted);
         if (o.name == NULL) {
             UI_WARN(
@@ -281,25 +283,6 @@ bool action_dialog_offer_resume(struct ui *ui)
         action_offer_resume(&ui->action, entry, ui->model);
     }
     return true;
-}
-
-void action_dialog_list_changes(struct ui *ui, const struct command_call *call)
-{
-    (void)call;
-    view_stack_open(ui, VIEW_CHANGES);
-}
-
-void action_dialog_describe_change(struct ui *ui, const struct command_call *call)
-{
-    struct change_entry *entry = NULL;
-    struct err_text why;
-    if (change_journal_load(ui->journal, change_id(ui, call->words, call->count), &entry, &why) !=
-        ERR_NONE) {
-        UI_WARN(ui, "%s", why.text);
-        return;
-    }
-    view_stack_push(ui, &VIEW_TARGET(VIEW_CHANGE, .change = entry->id));
-    change_entry_free(entry);
 }
 
 void action_dialog_quit(struct ui *ui)

@@ -38,12 +38,11 @@ static bool open_view(struct ui *ui, const struct command_call *call, struct err
         !command_target_parse(&t, call->command, call->words, call->count, why)) {
         return false;
     }
-    bool names_object = call->count > 0 && call->command->view->source != SOURCE_REGISTRY;
+    bool names_object = call->count > 0 && call->command->view->source != SOURCE_EXTERNAL;
     if (m == NULL && names_object) {
         return ERR_FAIL(why, false, "the cluster has not responded yet");
     }
-    /* Transactions are listed only once their view is open. */
-    if (names_object && t.view.transaction == NULL && !command_target_exists(&t.view, m, why)) {
+    if (names_object && !t.view.ops->is_read_on_demand && !command_target_exists(&t.view, m, why)) {
         return false;
     }
     view_stack_open_target(ui, &t.view);
@@ -51,10 +50,10 @@ static bool open_view(struct ui *ui, const struct command_call *call, struct err
 }
 
 /* Opens a view with an optional filter, written as "orders" or "/orders". */
-static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
+static void open_filtered(struct ui *ui, const struct view_ops *ops, const char *filter)
 {
     struct err_text why;
-    view_stack_open(ui, id);
+    view_stack_open(ui, ops);
     if (filter[0] != '\0' && view_filter(ui_view(ui), filter + (filter[0] == '/'), &why)) {
         UI_WARN(ui, "%s", why.text);
     }
@@ -185,7 +184,6 @@ void command_run(struct ui *ui, const char *text)
     struct command_words w;
     struct command_call call;
     struct err_text why;
-    enum view_id id;
     bool ran = true;
     command_split(text, &w);
     if (w.count == 0) {
@@ -193,8 +191,9 @@ void command_run(struct ui *ui, const char *text)
     }
     bool is_command = command_resolve(ui->grammar, w.words, w.count, &call);
     int name_words = is_command ? call.name_word_count : 0;
-    if (name_words < 2 && view_by_name(w.words[0], &id)) {
-        open_filtered(ui, id, text_from(text, &w, 1));
+    const struct view_ops *named = name_words < 2 ? view_find_kept(w.words[0]) : NULL;
+    if (named != NULL) {
+        open_filtered(ui, named, text_from(text, &w, 1));
     } else if (is_command) {
         call.text = text_from(text, &w, name_words);
         LOCAL_ARENA(arena);

@@ -67,7 +67,7 @@ static void add_name(struct bytes *to, const struct view *v, const struct row *r
     const char *line = to->size == 0 ? "" : "\n";
     if (name[0] == '\0') {
         bytes_printf(to, "%s%lld", line, (long long)row->id.number);
-    } else if (v->ops->rows == OBJECT_PARTITION) {
+    } else if (v->ops->rows == &object_partition) {
         bytes_printf(to, "%s%s-%lld", line, name, (long long)row->id.number);
     } else {
         bytes_printf(to, "%s%s", line, name);
@@ -130,7 +130,7 @@ static void prompt_input(struct ui *ui, int key)
             UI_WARN(ui, "%s", why.text);
         } else if (event == PROMPT_ACCEPTED && v->table.filter[0] != '\0' &&
                    v->table.shown_count > 1 && ui->message[0] == '\0' &&
-                   (v->ops->rows & (OBJECT_TOPIC | OBJECT_GROUP)) != 0) {
+                   object_is_changed_in_bulk(v->ops->rows)) {
             UI_INFORM(ui, "Ctrl+A marks these %s rows, to change them together",
                       TEXT_COUNT(v->table.shown_count));
         }
@@ -244,8 +244,7 @@ void ui_paste(struct ui *ui, int key)
 static void handle_view_key(struct ui *ui, int key, int screen_rows_count)
 {
     struct view *v = ui_view(ui);
-    if (record_commands_handle_key(ui, key) ||
-        (v->ops->move_cursor != NULL && v->ops->move_cursor(v, key))) {
+    if (v->ops->handle_key != NULL && v->ops->handle_key(ui, v, key)) {
         return;
     }
     enum input input = keys_lookup(key);
@@ -300,8 +299,8 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         sort_picker_handle_key(ui, key);
         return;
     }
-    if (ui->picker.open) {
-        leader_picker_handle_key(ui, key);
+    if (ui->picker != NULL) {
+        ui->picker->handle_key(ui, key);
         return;
     }
     handle_view_key(ui, key, screen_rows_count);

@@ -5,7 +5,6 @@
 #include "console/core/engine/marked.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/term/panel.h"
-#include "console/core/text/security_syntax.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/ui_internal.h"
 
@@ -22,14 +21,28 @@ struct entries {
     int count;
 };
 
-static void list_entries(const struct view *v, struct entries *out)
+static bool applies_to(const struct row_action *a, const struct object_kind *kind)
+{
+    for (; kind != NULL; kind = kind->base) {
+        if (ARRAY_CONTAINS(a->kinds, ARRAY_LENGTH(a->kinds), kind)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Lists the entries that the key may run, or all of them if it is INPUT_NONE. */
+static void list_entries(const struct view *v, enum input key, struct entries *out)
 {
     bool is_taken[INPUT_COUNT] = {false};
     out->count = 0;
     for (enum object_role role = 0; role < OBJECT_ROLE_COUNT; role++) {
         struct object o = object_selected(v, role);
-        for (const struct row_action *a = row_actions; a->label != NULL; a++) {
-            if ((a->kinds & o.kind) != 0 && !ARRAY_ANY(e, out->items, out->count, e->action == a) &&
+        for (const struct row_action *a = row_actions_all(); a->label != NULL; a++) {
+            bool is_wanted = key == INPUT_NONE || a->input == key ||
+                             (key == INPUT_OPEN && a->input == INPUT_EDIT);
+            if (is_wanted && applies_to(a, o.kind) &&
+                !ARRAY_ANY(e, out->items, out->count, e->action == a) &&
                 !(a->needs_barnabas && model_has_only_kafka_apis(v->model))) {
                 ASSERT(out->count < MAX_ENTRIES);
                 out->items[out->count++] =
@@ -61,7 +74,7 @@ static const char *find_obstacle(const struct ui *ui, const struct entry *e)
     if (writes && action_dialog_find_obstacle(ui) != NULL) {
         return action_dialog_find_obstacle(ui);
     }
-    if (o->kind != OBJECT_SCREEN && o->view->model == NULL && o->view->ops->parts != 0) {
+    if (o->kind != &object_screen && o->view->model == NULL && o->view->ops->parts != 0) {
         return "the cluster has not responded yet";
     }
     if (needs_row && o->mark_count > 1 && !a->takes_marks) {
@@ -78,8 +91,8 @@ static const char *fill_placeholder(struct arena *arena, const char *at, const s
     if (starts_with(at, "{number}")) {
         return o->number < 0 ? "" : arena_printf(arena, "%d", (int)o->number);
     }
-    if (starts_with(at, "{user}")) {
-        return security_escape(arena, security_user_name(o->name));
+    if (o->kind->format_argument != NULL) {
+        return o->kind->format_argument(arena, o->name);
     }
     if (o->name == NULL && !starts_with(at, "{names}")) {
         return MARKED_ARGUMENT;
@@ -183,7 +196,7 @@ static void run_entry(struct ui *ui, const struct entry *e)
 static struct entry find_key(const struct view *v, enum input input)
 {
     struct entries all;
-    list_entries(v, &all);
+    list_entries(v, input, &all);
     FOR_EACH(e, all.items, input != INPUT_NONE ? all.count : 0) {
         if (e->input == input || (input == INPUT_OPEN && e->input == INPUT_EDIT &&
                                   e->object.kind == v->ops->rows && !view_opens_rows(v))) {
@@ -222,14 +235,14 @@ const char *menu_key_hint(const struct ui *ui, const struct key_binding *key)
     struct entry e = find_key(v, key->input);
     bool repeats_key = e.action != NULL ? e.input != key->input : key->input == INPUT_DESCRIBE;
     /* The overview's problems name their own remedies, which these two keys would contradict. */
-    bool distracts = v->ops->object == OBJECT_CLUSTER &&
+    bool distracts = v->ops->object == &object_cluster &&
                      (key->input == INPUT_ELECT || key->input == INPUT_DELETE);
     if (repeats_key || distracts || !menu_key_applies(ui, key->input) ||
         (key->input == INPUT_SORT && v->table.column_count < 2)) {
         return NULL;
     }
-    if (key->input == INPUT_FILTER && v->ops->object == OBJECT_RECORD_LIST) {
-        return "search";
+    if (key->input == INPUT_FILTER && v->ops->filter_hint != NULL) {
+        return v->ops->filter_hint;
     }
     return e.action != NULL ? text_or(e.action->hint, key->label) : key->label;
 }
@@ -257,9 +270,9 @@ static bool matches(const struct row_action *a, const char *filter)
 static int list_matches(const struct ui *ui, struct entries *out)
 {
     struct entries all;
-    list_entries(ui_view(ui), &all);
+    list_entries(ui_view(ui), INPUT_NONE, &all);
     out->count = 0;
-    bool lists_general = ui->menu.filter[0] != '\0' || ui_view(ui)->ops->object == OBJECT_CLUSTER;
+    bool lists_general = ui->menu.filter[0] != '\0' || ui_view(ui)->ops->object == &object_cluster;
     FOR_EACH_ITEM(e, all) {
         if (e->action->is_general && !lists_general) {
             continue;
@@ -290,7 +303,7 @@ void menu_open(struct ui *ui)
 void menu_choose(struct ui *ui, size_t index)
 {
     struct entries shown;
-    ui->menu.selected = &row_actions[index];
+    ui->menu.selected = &row_actions_all()[index];
     int at = list_matches(ui, &shown);
     if (at >= 0) {
         run_entry(ui, &shown.items[at]);
@@ -346,8 +359,7 @@ static void draw_entry(const struct ui *ui, const struct entry *e, struct screen
     enum { LABEL_COLUMN = 8, MIN_LABEL_CELLS = 12, NOTE_COLUMN = 46 };
     const struct row_action *a = e->action;
     const char *obstacle = find_obstacle(ui, e);
-    /* The command for a setting depends on whose it is. */
-    const struct command *c = a->kinds != OBJECT_SETTING ? find_command(ui, a->line) : NULL;
+    const struct command *c = a->has_several_commands ? NULL : find_command(ui, a->line);
     int columns = screen_columns(s);
     const char *note = obstacle != NULL             ? TEXT_FORMAT("(%s)", obstacle)
                        : c != NULL && columns >= 80 ? TEXT_FORMAT(":%s", c->name)
@@ -365,13 +377,13 @@ static void draw_entry(const struct ui *ui, const struct entry *e, struct screen
         screen_restyle(s, row, 0, columns, STYLE_SELECTED);
     }
     screen_add_target(s, (struct area){row, 0, 1, columns}, TARGET_ACTION,
-                      (size_t)(a - row_actions));
+                      (size_t)(a - row_actions_all()));
 }
 
 static const char *format_title(struct arena *arena, const struct view *v)
 {
     struct object o = object_selected(v, OBJECT_OF_ROW);
-    o = o.kind != OBJECT_NONE ? o : object_selected(v, OBJECT_OF_VIEW);
+    o = o.kind != NULL ? o : object_selected(v, OBJECT_OF_VIEW);
     const char *name = o.mark_count > 1 ? arena_printf(arena, "%zu marked rows", o.mark_count)
                        : o.name != NULL ? object_spell(arena, &o)
                                         : "";

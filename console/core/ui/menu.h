@@ -1,11 +1,11 @@
-/* Applies the table of row_actions.h to the current view: the menu, and the keys of objects. */
+/* Applies the rows of row_actions.h to the current view: the menu, and the keys of objects. */
 #pragma once
 
 #include "console/core/ui/row_actions.h"
 
 void menu_open(struct ui *ui);
 void menu_handle_key(struct ui *ui, int key);
-/* Runs the entry of row_actions[index], unless the menu no longer has it. */
+/* Runs the entry of row_actions_all()[index], unless the menu no longer has it. */
 void menu_choose(struct ui *ui, size_t index);
 /* Draws the open menu so that it ends on `row`, and not above `top`. Returns its first row. */
 int menu_draw(struct ui *ui, struct screen *s, int top, int row);

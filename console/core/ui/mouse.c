@@ -13,7 +13,7 @@ static void turn_wheel(struct ui *ui, const struct screen *s, int direction)
         for (int i = 0; i < PREVIEW_WHEEL_ROWS && action_row_count(&ui->action) > 0; i++) {
             ui_key(ui, key, screen_rows(s));
         }
-    } else if (ui->picker.open || ui->menu.open) {
+    } else if (ui->picker != NULL || ui->menu.open) {
         ui_key(ui, key, screen_rows(s));
     } else if (!ui->prompt.open && !ui->sort_picker_open) {
         ui_view(ui)->table.selection_lost = false;
@@ -45,7 +45,7 @@ static void click(struct ui *ui, const struct screen *s, int row, int column)
     bool repeated = ui->opened_by_click_ms != 0 && since_ms >= 0 && since_ms < DOUBLE_CLICK_MS;
     /* A command that is being typed may apply to the selected row. */
     if (repeated || !ui->frame_is_current || action_panel_is_open(&ui->panel, &ui->action) ||
-        ui->prompt.open || ui->picker.open) {
+        ui->prompt.open || ui->picker != NULL) {
         return;
     }
     ui->message[0] = ui->now_ms < ui->message_expiry_ms ? ui->message[0] : '\0';
@@ -69,7 +69,7 @@ static void click(struct ui *ui, const struct screen *s, int row, int column)
         break;
     case TARGET_VIEW:
         ui->frame_is_current = false;
-        view_stack_open(ui, (enum view_id)index);
+        view_stack_open(ui, page_tab_at((int)index)->view);
         break;
     case TARGET_SUBTAB:
         ui->frame_is_current = false;

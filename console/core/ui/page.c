@@ -1,93 +1,77 @@
 #include "console/core/ui/page.h"
 
+#include "console/core/feature.h"
 #include "console/core/snapshot/broker_status.h"
-#include "console/core/snapshot/groups/group_type.h"
 #include "console/core/ui/ui_internal.h"
-#include "console/core/views/object_summary.h"
-#include "console/features/groups/group_detail.h"
+#include "console/core/views/screens.h"
 
-enum { MAX_SUBTABS = 8 };
-
-struct subtab {
-    const char *label; /* NULL after the last sub-tab. */
-    enum view_id view;
-    bool (*is_available)(const struct view *v); /* NULL means always. v->model is set. */
-    bool is_leader_only;                        /* As in struct view_target. */
-};
+enum { MAX_SUBTABS = 12 };
 
 struct page {
-    enum view_id home;
-    enum object_kind object; /* OBJECT_NONE for the page of a top-level tab. */
-    void (*summarize)(const struct view *v, struct object_summary *out);
+    const struct tab *top;
     struct subtab tabs[MAX_SUBTABS + 1];
-    bool names_principal;
 };
 
-static bool has_extensions(const struct view *v)
+bool page_has_barnabas(const struct view *v)
 {
     return !model_has_only_kafka_apis(v->model);
 }
 
-static bool is_live(const struct view *v)
+static struct page pages[PAGE_MAX_TABS + 1];
+
+static int order_of(const struct tab *tab)
 {
-    return !v->model->is_recorded;
+    return tab->input != INPUT_NONE ? (int)tab->input : INPUT_COUNT;
 }
 
-static bool has_tasks(const struct view *v)
+static void add_tab(const struct tab *tab)
 {
-    const struct model_group *g = group_detail_selected(v);
-    return g != NULL && group_type_of(g)->has_topology;
+    int at = FIND_INDEX(i, PAGE_MAX_TABS, pages[i].top == NULL);
+    ASSERT(at >= 0);
+    for (; at > 0 && order_of(pages[at - 1].top) > order_of(tab); at--) {
+        pages[at].top = pages[at - 1].top;
+    }
+    pages[at].top = tab;
 }
 
-/* A streams group also has internal topics. */
-static bool has_several_topics(const struct view *v)
+static void add_subtab(const struct subtab *added)
 {
-    const struct model_group *g = group_detail_selected(v);
-    return has_tasks(v) || (g != NULL && group_detail_has_several_topics(g));
+    int page = FIND_INDEX(i, PAGE_MAX_TABS,
+                          pages[i].top != NULL && str_equal(pages[i].top->label, added->tab));
+    ASSERT(page >= 0);
+    struct subtab *tabs = pages[page].tabs;
+    int at = FIND_INDEX(i, MAX_SUBTABS, tabs[i].label == NULL);
+    ASSERT(at >= 0);
+    for (; at > 0 && tabs[at - 1].position > added->position; at--) {
+        tabs[at] = tabs[at - 1];
+    }
+    tabs[at] = *added;
 }
 
-static bool has_acls(const struct view *v)
+/* Returns the pages of all features, followed by one without a tab. */
+static const struct page *all_pages(void)
 {
-    return !v->model->security.no_authorizer;
+    if (pages[0].top != NULL) {
+        return pages;
+    }
+    FEATURES_EACH(screens, screens) {
+        for (const struct tab *t = screens->tabs; t != NULL && t->label != NULL; t++) {
+            add_tab(t);
+        }
+    }
+    FEATURES_EACH(screens, screens) {
+        for (const struct subtab *t = screens->subtabs; t != NULL && t->tab != NULL; t++) {
+            add_subtab(t);
+        }
+    }
+    return pages;
 }
 
-/* A view is on the first page that fits it. */
-static const struct page pages[] = {
-    {VIEW_TOPICS, OBJECT_TOPIC, object_summary_of_topic,
-     .tabs = {{"Flow", .view = VIEW_PARTITION},
-              {"Partitions", .view = VIEW_PARTITIONS},
-              {"Records", VIEW_MESSAGES, .is_available = is_live},
-              {"Settings", .view = VIEW_CONFIGS},
-              {"Access", VIEW_ACLS, .is_available = has_acls},
-              {"Events", .view = VIEW_EVENTS}}},
-    {VIEW_GROUPS, OBJECT_GROUP, object_summary_of_group,
-     .tabs = {{"Partitions", .view = VIEW_GROUP},
-              {"Topics", VIEW_GROUP_TOPOLOGY, .is_available = has_several_topics},
-              {"Members", .view = VIEW_GROUP_MEMBERS},
-              {"Tasks", VIEW_GROUP_TASKS, .is_available = has_tasks},
-              {"Settings", .view = VIEW_CONFIGS},
-              {"Access", VIEW_ACLS, .is_available = has_acls},
-              {"Events", .view = VIEW_EVENTS}}},
-    {VIEW_BROKERS, OBJECT_BROKER, object_summary_of_broker,
-     .tabs = {{"Leaders", VIEW_PARTITIONS, .is_leader_only = true},
-              {"Partitions", .view = VIEW_PARTITIONS},
-              {"Disks", .view = VIEW_LOG_DIRS},
-              {"Settings", .view = VIEW_CONFIGS},
-              {"Events", .view = VIEW_EVENTS}}},
-    {VIEW_QUORUM, .tabs = {{"Quorum", .view = VIEW_QUORUM},
-                           {"Moves", .view = VIEW_REASSIGNMENTS},
-                           {"Healing", VIEW_HEALING, .is_available = has_extensions},
-                           {"Backups", VIEW_BACKUPS, .is_available = has_extensions},
-                           {"Disks", .view = VIEW_LOG_DIRS},
-                           {"Settings", .view = VIEW_CONFIGS},
-                           {"Transactions", .view = VIEW_TRANSACTIONS},
-                           {"Changes", .view = VIEW_CHANGES}}},
-    {VIEW_USERS, .names_principal = true,
-     .tabs = {{"Users", .view = VIEW_USERS},
-              {"ACLs", .view = VIEW_ACLS},
-              {"Limits", .view = VIEW_LIMITS},
-              {"Expiry", .view = VIEW_EXPIRY}}},
-};
+const struct tab *page_tab_at(int index)
+{
+    ASSERT(index >= 0 && index <= PAGE_MAX_TABS);
+    return all_pages()[index].top;
+}
 
 /* A sub-tab and its page. Both are NULL for a view that is on no page. */
 struct place {
@@ -95,27 +79,27 @@ struct place {
     const struct subtab *tab;
 };
 
-/* Returns the kind of the one whole object that the target selects, or OBJECT_NONE. */
-static enum object_kind find_object(const struct view_target *t)
+/* Returns the kind of the one whole object that the target selects, or NULL. */
+static const struct object_kind *find_object(const struct view_target *t)
 {
     bool is_pattern = t->topic != NULL && strpbrk(t->topic, "*?,") != NULL;
-    if (t->reason != MODEL_REASON_NONE || is_pattern ||
-        view_target_has_partition(view_ops_of(t->id), t)) {
-        return OBJECT_NONE;
+    if (t->reason != MODEL_REASON_NONE || is_pattern || view_target_has_partition(t)) {
+        return NULL;
     }
-    return t->group != NULL               ? OBJECT_GROUP
-           : t->topic != NULL             ? OBJECT_TOPIC
-           : t->broker != MODEL_NO_BROKER ? OBJECT_BROKER
-                                          : OBJECT_NONE;
+    return t->group != NULL               ? &object_group
+           : t->topic != NULL             ? &object_topic
+           : t->broker != MODEL_NO_BROKER ? &object_broker
+                                          : NULL;
 }
 
+/* A view is on the first page that fits it. */
 static struct place find_place(const struct view_target *target)
 {
-    enum object_kind object = find_object(target);
-    FOR_EACH(page, pages, ARRAY_LENGTH(pages)) {
+    const struct object_kind *object = find_object(target);
+    for (const struct page *page = all_pages(); page->top != NULL; page++) {
         for (const struct subtab *tab = page->tabs; tab->label != NULL; tab++) {
-            if (tab->view == target->id && tab->is_leader_only == target->is_leader_only &&
-                (page->object == object || page->object == OBJECT_NONE)) {
+            if (tab->view == target->ops && tab->is_leader_only == target->is_leader_only &&
+                (page->top->object == object || page->top->object == NULL)) {
                 return (struct place){page, tab};
             }
         }
@@ -123,11 +107,12 @@ static struct place find_place(const struct view_target *target)
     return (struct place){0};
 }
 
-enum view_id page_find_home(const struct view *v)
+const struct view_ops *page_find_home(const struct view *v)
 {
-    const struct view_target *target = v->ops->tab != 0 ? &VIEW_TARGET(v->ops->tab) : &v->scope;
+    const struct view_target *target =
+        v->ops->tab != NULL ? &VIEW_TARGET(view_named(v->ops->tab)) : &v->scope;
     const struct page *page = find_place(target).page;
-    return page != NULL ? page->home : target->id;
+    return page != NULL ? page->top->view : target->ops;
 }
 
 /* The sub-tabs on the screen. A command can open one that is otherwise hidden. */
@@ -162,12 +147,11 @@ void page_open_tab(struct ui *ui, size_t index)
         return;
     }
     struct view_target to = VIEW_TARGET(at.page->tabs[index].view, .partition = ANY_PARTITION);
-    if (at.page->object != OBJECT_NONE) {
+    if (at.page->top->object != NULL) {
         to.topic = v->scope.topic;
         to.group = v->scope.group;
         to.broker = v->scope.broker;
         to.is_leader_only = at.page->tabs[index].is_leader_only;
-        to.from = (struct position){POSITION_BEFORE_END, QUERY_TAIL_RECORDS};
     }
     view_stack_replace(ui, &to);
 }
@@ -176,7 +160,7 @@ bool page_step(struct ui *ui, int step)
 {
     struct shown_tabs shown = list_tabs(ui_view(ui));
     int to = shown.active + step;
-    if (shown.page != NULL && shown.page->object != OBJECT_NONE) {
+    if (shown.page != NULL && shown.page->top->object != NULL) {
         to = (to + shown.count) % shown.count;
     }
     if (to < 0 || to >= shown.count) {
@@ -212,17 +196,15 @@ int page_draw(const struct view *v, struct screen *s, int top, int bottom)
     if (shown.page == NULL || bottom - top < MIN_ROWS) {
         return top;
     }
-    int margin_rows = screen_rows(s) > VIEW_BOXED_ROWS && shown.page->summarize != NULL;
-    if (shown.page->summarize != NULL) {
+    int margin_rows = screen_rows(s) > VIEW_BOXED_ROWS && shown.page->top->summarize != NULL;
+    if (shown.page->top->summarize != NULL) {
         struct object_summary summary = {0};
-        shown.page->summarize(v, &summary);
+        shown.page->top->summarize(v, &summary);
         top = object_summary_draw(&summary, s, top + margin_rows) + margin_rows;
     }
     int at = draw_tabs(&shown, s, top);
-    if (shown.page->names_principal && v->model->security.principal != NULL) {
-        char *note = TEXT_FORMAT("%sas %s", screen_columns(s) > 90 ? "connected " : "",
-                                 TEXT_SAFE(v->model->security.principal));
-        screen_put(s, top, MAX(screen_columns(s) - text_cells(note), at + 2), STYLE_DIM, note);
+    if (shown.page->top->draw_note != NULL) {
+        shown.page->top->draw_note(v, s, top, at + 2);
     }
     return top + 1;
 }

@@ -3,11 +3,12 @@
  *
  * A key press reads each name once, and copies only those that enter the list. */
 
+#include "console/core/feature.h"
 #include "console/core/text/command_completion.h"
 #include "console/core/text/name_match.h"
 #include "console/core/ui/ui_internal.h"
 #include "console/core/views/command_target.h"
-#include "console/features/connect/facts.h"
+#include "console/core/views/screens.h"
 
 /* Equally good matches are listed in this order. */
 enum kind {
@@ -17,12 +18,12 @@ enum kind {
     KIND_TOPIC,
     KIND_GROUP,
     KIND_BROKER,
-    KIND_CONNECTOR,
+    KIND_OTHER_OBJECT,
     KIND_SHELL,
     KIND_COUNT
 };
-static const char *const kind_names[KIND_COUNT] = {"view",  "action", "command",   "topic",
-                                                   "group", "broker", "connector", "shell"};
+static const char *const kind_names[KIND_COUNT] = {"view", "action", "command",
+                                                   [KIND_SHELL] = "shell"};
 
 struct context {
     const struct ui *ui;
@@ -77,55 +78,57 @@ static void offer_command(const struct context *x, const struct command *c)
 }
 
 /* "topic orders" and "orders topic" match a topic as well as "orders" does. */
-static enum name_match match_object(const struct context *x, enum kind kind, const char *name)
+static enum name_match match_object(const struct context *x, const char *noun, const char *name)
 {
     struct name_query q = x->query;
     if (name == NULL || name[0] == '\0' || strnlen(name, PROMPT_MAX_BYTES) == PROMPT_MAX_BYTES) {
         return NAME_MATCH_NONE;
     }
     for (int i = 0; i < 2 && q.count == 2; i++) {
-        if (strcasecmp(q.words[i], kind_names[kind]) == 0) {
+        if (strcasecmp(q.words[i], noun) == 0) {
             q = (struct name_query){q.words[1 - i], {q.words[1 - i]}, 1};
         }
     }
-    return name_match_rank(&q, name, q.count > 1 ? kind_names[kind] : "");
+    return name_match_rank(&q, name, q.count > 1 ? noun : "");
 }
 
-static void offer_object(const struct context *x, enum kind kind, const char *name,
-                         const char *help, enum name_match match)
+static void offer_object(const struct context *x, enum kind kind, const char *noun,
+                         const char *name, const char *help, enum name_match match)
 {
     int rank = rank_of(match, kind, "");
     if (match != NAME_MATCH_NONE && prompt_admit(x->choices, rank)) {
         LOCAL_ARENA(arena);
-        const char *text = arena_printf(&arena, "%s %s %s%s", kind_names[kind],
-                                        command_page_verb(kind_names[kind]),
+        const char *text = arena_printf(&arena, "%s %s %s%s", noun, command_page_verb(noun),
                                         name[0] == '-' ? "-- " : "", command_quote(&arena, name));
-        prompt_offer(x->choices,
-                     (struct prompt_choice){text, kind_names[kind], name, help, rank, true});
+        prompt_offer(x->choices, (struct prompt_choice){text, noun, name, help, rank, true});
     }
 }
 
 static void offer_objects(const struct context *x, const struct model *m)
 {
     FOR_EACH(t, m->topics, m->topic_count) {
-        offer_object(x, KIND_TOPIC, t->name, "show who writes and reads it",
-                     match_object(x, KIND_TOPIC, t->name));
+        offer_object(x, KIND_TOPIC, "topic", t->name, "show who writes and reads it",
+                     match_object(x, "topic", t->name));
     }
     FOR_EACH(g, m->groups, m->group_count) {
-        offer_object(x, KIND_GROUP, g->group, "show its offsets and lag",
-                     match_object(x, KIND_GROUP, g->group));
+        offer_object(x, KIND_GROUP, "group", g->group, "show its offsets and lag",
+                     match_object(x, "group", g->group));
     }
     FOR_EACH(b, m->brokers, m->broker_count) {
         const char *id = TEXT_NUMBER(b->id);
         const char *help = TEXT_FORMAT("%s%s%s", text_or(b->host, ""),
                                        b->rack == NULL ? "" : ", rack ", text_or(b->rack, ""));
         /* A rack may be named like the id of another broker. */
-        enum name_match place = MAX(match_object(x, KIND_BROKER, help), NAME_MATCH_PREFIX);
-        offer_object(x, KIND_BROKER, id, help, MIN(match_object(x, KIND_BROKER, id), place));
+        enum name_match place = MAX(match_object(x, "broker", help), NAME_MATCH_PREFIX);
+        offer_object(x, KIND_BROKER, "broker", id, help, MIN(match_object(x, "broker", id), place));
     }
-    FOR_EACH_CONNECTOR(c, m) {
-        offer_object(x, KIND_CONNECTOR, c->id, "show its tasks and config",
-                     match_object(x, KIND_CONNECTOR, c->id));
+    FEATURES_EACH(screens, screens) {
+        const struct finder_source *f = screens->finder;
+        const char *name;
+        for (int i = 0; f != NULL && (name = f->name_at(m, i)) != NULL; i++) {
+            offer_object(x, KIND_OTHER_OBJECT, f->noun, name, f->help,
+                         match_object(x, f->noun, name));
+        }
     }
 }
 
@@ -193,11 +196,11 @@ static bool omits_target(const struct ui *ui, const struct command_words *w)
     const char *synopsis = call.command->synopsis;
     const char *first = call.count > 0 ? call.words[0] : "";
     if (starts_with(synopsis, "GROUP TO ")) {
-        return object_find(v, OBJECT_GROUP).name != NULL &&
+        return object_find(v, &object_group).name != NULL &&
                model_find_group(v->model, first) == NULL;
     }
     return starts_with(synopsis, "TOPIC-PARTITION BROKER") &&
-           object_find(v, OBJECT_PARTITION).name != NULL && strpbrk(first, ":-") == NULL;
+           object_find(v, &object_partition).name != NULL && strpbrk(first, ":-") == NULL;
 }
 
 static void complete_argument(const struct ui *ui, struct prompt_choices *choices)

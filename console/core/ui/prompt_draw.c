@@ -1,35 +1,12 @@
 /* Draws the prompt, and above it the search results, or the command's usage and arguments. */
 
+#include "console/core/feature.h"
 #include "console/core/term/panel.h"
 #include "console/core/text/secret_text.h"
 #include "console/core/ui/ui_internal.h"
-#include "console/features/connect/facts.h"
+#include "console/core/views/screens.h"
 
 enum { MAX_HELP_ROWS = 3, MAX_ARGUMENT_ROWS = 4, KIND_CELLS = 10, MIN_NAME_CELLS = 20 };
-
-/* Returns the input with asterisks for each value that has a secret or replaces a masked one. */
-static char *mask_input(struct arena *arena, const struct ui *ui, const struct command_words *w)
-{
-    const struct view *v = ui_view(ui);
-    const struct model_connector *c = v->model == NULL || v->scope.connector == NULL
-                                          ? NULL
-                                          : connector_find(v->model, v->scope.connector);
-    char *text = arena_strdup(arena, ui->prompt.text);
-    for (int i = 1; i < w->count && strstr(text, "connector") != NULL; i++) {
-        char *value = arena_strdup(arena, w->words[i]);
-        const char *key = strsep(&value, "=");
-        char *equals = strchr(text + (w->words[i] - w->copy), '=');
-        size_t end = i + 1 < w->count ? (size_t)(w->words[i + 1] - w->copy) - 1 : strlen(text);
-        if (value != NULL && equals != NULL &&
-            (w->is_truncated || secret_text_mask(arena, key, value) != value ||
-             (c != NULL &&
-              ARRAY_ANY(s, c->config, c->config_count,
-                        str_equal(s->name, key) && str_equal(s->value, SECRET_TEXT_MASK))))) {
-            memset(equals + 1, '*', end - MIN(end, (size_t)(equals + 1 - text)));
-        }
-    }
-    return text;
-}
 
 /* Draws the input, scrolled so that the cursor is visible. */
 static void draw_input(const struct ui *ui, const struct command_words *w, struct screen *s,
@@ -37,7 +14,12 @@ static void draw_input(const struct ui *ui, const struct command_words *w, struc
 {
     LOCAL_ARENA(arena);
     const struct prompt *p = &ui->prompt;
-    const char *text = mask_input(&arena, ui, w);
+    char *text = arena_strdup(&arena, p->text);
+    FEATURES_EACH(screens, screens) {
+        if (screens->mask_prompt != NULL) {
+            screens->mask_prompt(ui_view(ui), w, text);
+        }
+    }
     const char *before = arena_printf(&arena, "%.*s", (int)p->cursor, text);
     const char *visible = text_suffix(before, screen_columns(s) - 4);
     int at = screen_put(s, row, 0, STYLE_KEY, (char[]){p->lead, '\0'});
@@ -91,7 +73,7 @@ static int draw_filter_help(const struct ui *ui, struct screen *s, int row)
     if (p->text[0] == '\0' && ui_view(ui)->table.fields != NULL) {
         screen_put(s, row, 2, STYLE_DIM,
                    TEXT_FORMAT("a pattern, or %s; Tab lists the columns",
-                               ui_view(ui)->ops->rows == OBJECT_TOPIC
+                               ui_view(ui)->ops->rows == &object_topic
                                    ? "terms such as idle>30d size>1GB"
                                    : "COLUMN>VALUE"));
     }

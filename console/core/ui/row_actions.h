@@ -1,17 +1,16 @@
-/* The table of what the operator can do with an object. The menu, the keys of objects, their hints
- * and the help all follow from it. */
+/* What the operator can do with an object. Each feature lists its rows in screens.menu. The menu,
+ * the keys of objects and their hints all follow from them. */
 #pragma once
 
 #include "console/core/ui/ui.h"
 
 struct row_action {
-    unsigned kinds; /* The enum object_kind values that it applies to. */
+    const struct object_kind *kinds[4]; /* Those that it applies to. */
     const char *label;
     /* A line for the `:` prompt, or NULL. {id} is the object as commands spell it, {name} and
-     * {number} are its parts, {names} lists the marked rows or else the object, and {user} is its
-     * name in the syntax of the security commands. A line without these needs no selected row. A
-     * line that ends in a space or "=" opens the prompt, and any other runs at once. The command's
-     * row says whether it changes the cluster. */
+     * {number} are its parts, and {names} lists the marked rows or else the object. A line without
+     * these needs no selected row. A line that ends in a space or "=" opens the prompt, and any
+     * other runs at once. The command's row says whether it changes the cluster. */
     const char *line;
     enum input input; /* Its key, or INPUT_NONE. The row's object gets a key before the view's. */
     bool takes_marks; /* It applies to several marked rows. */
@@ -22,9 +21,18 @@ struct row_action {
     void (*run)(struct ui *ui, const struct object *o); /* Replaces running `line`. May be NULL. */
     const char *hint;    /* Replaces the key's label in the bottom line. May be NULL. */
     bool needs_barnabas; /* It is absent from a cluster that has only Kafka's APIs. */
-    bool
-        is_general; /* Only the overview's menu lists it at once; in the others, typing finds it. */
+    /* Only the overview's menu lists it at once; in the others, typing finds it. */
+    bool is_general;
+    bool has_several_commands; /* `format` chooses the command, so the menu names none. */
+    /* The order in the menu, among the rows of all features. A row without a position follows the
+     * row before it. */
+    int position;
 };
 
-/* The menu lists the actions in this order. The last row has no label. */
-extern const struct row_action row_actions[];
+#define KINDS(...) {__VA_ARGS__}
+
+/* Returns the rows of all features in the order of the menu. The last row has no label. */
+const struct row_action *row_actions_all();
+/* Appends a quoted value to a line, unless it does not fit in the prompt, since a part of it could
+ * be applied unnoticed. */
+const char *row_actions_append_value(struct arena *arena, const char *line, const char *value);

@@ -3,7 +3,6 @@
 #include <time.h>
 
 #include "console/core/health/health.h"
-#include "console/core/poller/registry_api.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/term/column.h"
@@ -148,7 +147,7 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
 {
     enum { FILTER_CELLS = 24 };
     const struct table *t = &ui_view(ui)->table;
-    if (ui_view(ui)->ops->object != OBJECT_CLUSTER) {
+    if (ui_view(ui)->ops->object != &object_cluster) {
         bool all = t->shown_count == t->row_count;
         text_add(add_item(list, all ? STYLE_DIM : STYLE_NORMAL, all ? ROW_COUNT : ESSENTIAL),
                  "%s of %s rows", TEXT_COUNT(t->shown_count), TEXT_COUNT(t->row_count));
@@ -181,7 +180,7 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
  * cluster can still have failing applications. */
 static enum style describe_causes(const struct ui *ui, char out[TEXT_MAX])
 {
-    if (ui->worst_cause[0] != '\0' && ui_view(ui)->ops->object != OBJECT_CLUSTER) {
+    if (ui->worst_cause[0] != '\0' && ui_view(ui)->ops->object != &object_cluster) {
         text_add(out, "%s", ui->worst_cause);
         if (ui->problem_count > 1) {
             text_add(out, " (+%d more)", ui->problem_count - 1);
@@ -267,15 +266,15 @@ static const char *empty_table_text(const struct view *v)
     if (v->table.filter_error.text[0] != '\0') {
         return "(the filter is invalid)";
     }
-    if (v->registry != NULL && (v->registry->is_pending || v->registry->error.text[0] != '\0')) {
-        return v->registry->is_pending ? "(not loaded yet)" : "(failed to load)";
+    const char *own = v->ops->explain_empty != NULL ? v->ops->explain_empty(v) : NULL;
+    if (own != NULL) {
+        return own;
     }
     if (v->model != NULL && v->table.row_count == 0 &&
         v->model->parts[rows_from].state == MODEL_UNAUTHORIZED) {
         return "(hidden by ACLs)";
     }
     if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
-        !(rows_from == MODEL_HEALING && v->model->parts[MODEL_HEALING].is_unsupported) &&
         v->model->parts[rows_from].read_ms == 0) {
         const struct model_part *part = &v->model->parts[rows_from];
         return part->error == NULL    ? "(not loaded yet)"
@@ -324,44 +323,38 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
     }
 }
 
-struct hint {
-    const char *key; /* NULL terminates a list of hints. */
-    const char *label;
-};
-
-/* Returns the keyboard hints for the bottom bar while a menu, a prompt or a draft is open.
- * Returns NULL otherwise, in which case the current view's own hints are shown. */
-static const struct hint *special_hints(const struct ui *ui)
+/* Returns the keyboard hints for the bottom bar while a dialog is open, or those of the view.
+ * Returns NULL otherwise, in which case the hints of the keys are shown. */
+static const struct view_hint *special_hints(const struct ui *ui)
 {
-    static const struct hint interval[] = {{"1, 2...", "choose"}, {"Esc", "cancel"}, {0}};
-    static const struct hint filter[] = {
+    static const struct view_hint interval[] = {{"1, 2...", "choose"}, {"Esc", "cancel"}, {0}};
+    static const struct view_hint filter[] = {
         {"Enter", "apply"}, {"Esc", "cancel"}, {"Tab", "complete"}, {"Up", "recall"}, {0}};
-    static const struct hint command[] = {
+    static const struct view_hint command[] = {
         {"Enter", "run"}, {"Esc", "cancel"}, {"Down Tab", "select"}, {"Up", "recall"}, {0}};
-    static const struct hint picker[] = {
+    static const struct view_hint picker[] = {
         {"Up Down", "select"}, {"Enter", "preview"}, {"Esc", "cancel"}, {0}};
-    static const struct hint sort[] = {
+    static const struct view_hint sort[] = {
         {"Up Down", "select"}, {"Enter", "sort"}, {"Esc", "cancel"}, {0}};
-    static const struct hint menu[] = {
+    static const struct view_hint menu[] = {
         {"Up Down", "select"}, {"Enter", "choose"}, {"Esc", "cancel"}, {0}};
-    static const struct hint draft[] = {{"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
     if (ui->interval_menu_open) {
         return interval;
     }
     if (ui->sort_picker_open) {
         return sort;
     }
-    if (ui->picker.open) {
+    if (ui->picker != NULL) {
         return picker;
     }
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;
     }
-    return ui->menu.open ? menu : ui_view(ui)->scope.is_draft ? draft : NULL;
+    return ui->menu.open ? menu : ui_view(ui)->ops->hints;
 }
 
 /* Draws a hint, or only measures it if `s` is NULL. Returns the column of the next. */
-static int draw_hint(struct screen *s, int row, int at, struct hint h)
+static int draw_hint(struct screen *s, int row, int at, struct view_hint h)
 {
     if (s != NULL) {
         screen_put(s, row, screen_put(s, row, at, STYLE_KEY, h.key) + 1, STYLE_DIM, h.label);
@@ -382,7 +375,7 @@ static int draw_key_hints(const struct ui *ui, struct screen *s, struct area are
             if (label == NULL) {
                 continue;
             }
-            struct hint h = {keys_name(b->keys[0], TEXT_BUFFER), label};
+            struct view_hint h = {keys_name(b->keys[0], TEXT_BUFFER), label};
             if (draw_hint(NULL, 0, at, h) > area.column + area.columns) {
                 return at;
             }
@@ -395,9 +388,9 @@ static int draw_key_hints(const struct ui *ui, struct screen *s, struct area are
 /* Draws as many key hints as fit. Those from KEYS_HINT_ALWAYS on are always included. */
 static void draw_hints(const struct ui *ui, struct screen *s, int row)
 {
-    const struct hint *special = special_hints(ui);
+    const struct view_hint *special = special_hints(ui);
     struct area area = {row, 0, 1, screen_columns(s) + 2};
-    for (const struct hint *h = special; h != NULL && h->key != NULL; h++) {
+    for (const struct view_hint *h = special; h != NULL && h->key != NULL; h++) {
         area.column = draw_hint(s, row, area.column, *h);
     }
     if (special != NULL) {
@@ -405,10 +398,10 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
     }
     int reserved = draw_key_hints(ui, NULL, area, KEYS_HINT_ALWAYS, KEYS_HINT_ALWAYS + 1);
     area.columns -= reserved;
-    const struct hint playback[] = {{"Esc", ui->model == NULL ? "back" : "go live"},
-                                    {"[ ]", "step"},
-                                    {"{ }", "minute"},
-                                    {"Enter", "open"}};
+    const struct view_hint playback[] = {{"Esc", ui->model == NULL ? "back" : "go live"},
+                                         {"[ ]", "step"},
+                                         {"{ }", "minute"},
+                                         {"Enter", "open"}};
     FOR_EACH(h, playback, ui->recorded != NULL ? ARRAY_LENGTH(playback) : 0) {
         if (draw_hint(NULL, row, area.column, *h) <= area.columns) {
             area.column = draw_hint(s, row, area.column, *h);
@@ -479,13 +472,7 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
         return;
     }
     top = page_draw(v, s, top, bottom);
-    /* The statement of what was searched, decided or hidden must not be cut off. In a view of a
-     * group, a topic's name may fill a line. */
-    int most = v->ops->source == SOURCE_RECORDS || v->ops->source == SOURCE_REGISTRY ||
-                       v->ops->join_command != NULL
-                   ? bottom
-               : v->ops->object == OBJECT_GROUP ? 7
-                                                : 2;
+    int most = MAX(v->ops->head_rows, 2);
     struct view_head head = view_head_of(v);
     for (const struct cell *line = head.lines; top < bottom && line < head.lines + head.count;
          line++) {

@@ -3,8 +3,8 @@
 
 #include "common/base/uninitialized.h"
 #include "console/core/text/causes.h"
+#include "console/core/ui/page.h"
 #include "console/core/ui/ui_internal.h"
-#include "console/features/overview/overview.h"
 
 void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap, int interval_ms)
 {
@@ -13,8 +13,8 @@ void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap
     ui->bootstrap = bootstrap;
     ui->interval_ms = interval_ms;
     ui->context_style = STYLE_BANNER;
-    ui->stack[0] = view_new(&VIEW_TARGET(VIEW_OVERVIEW));
-    ui->screens[VIEW_OVERVIEW] = ui->stack[0];
+    ui->stack[0] = view_new(&VIEW_TARGET(page_tab_at(0)->view));
+    ui->screens[0] = ui->stack[0];
     ui->stack[0]->is_on_screen = true;
     ui->depth = 1;
     view_show(ui->stack[0], NULL);
@@ -22,7 +22,6 @@ void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap
 
 void ui_free(struct ui *ui)
 {
-    mem_free(ui->mute_group);
     view_stack_free(ui);
     prompt_free(&ui->prompt);
     model_unref(ui->model);
@@ -30,9 +29,27 @@ void ui_free(struct ui *ui)
     action_free(&ui->action);
     explicit_bzero(&ui->panel, sizeof ui->panel);
     mem_free(ui->copy);
-    mem_free(ui->outgoing);
-    mem_free(ui->editing);
+    if (ui->job != NULL) {
+        ui->job->free(ui->job);
+    }
+    for (int i = 0; i < UI_MAX_STATES && ui->states[i].type != NULL; i++) {
+        if (ui->states[i].type->release != NULL) {
+            ui->states[i].type->release(ui->states[i].data);
+        }
+        mem_free(ui->states[i].data);
+    }
     memset(ui, 0, sizeof *ui);
+}
+
+void *ui_state(struct ui *ui, const struct ui_state_type *type)
+{
+    int at = FIND_INDEX(i, UI_MAX_STATES, ui->states[i].type == type || ui->states[i].type == NULL);
+    ASSERT(at >= 0);
+    if (ui->states[at].type == NULL) {
+        ui->states[at].type = type;
+        ui->states[at].data = mem_zalloc(type->size);
+    }
+    return ui->states[at].data;
 }
 
 struct view *ui_view(const struct ui *ui)
@@ -124,11 +141,11 @@ void ui_select_created(struct ui *ui, bool is_unexpected)
 static void move_cursor_to_news(struct ui *ui)
 {
     bool has_dialog = action_panel_is_open(&ui->panel, &ui->action);
-    if (ui->recorded != NULL || ui->prompt.open || ui->menu.open || ui->picker.open) {
+    if (ui->recorded != NULL || ui->prompt.open || ui->menu.open || ui->picker != NULL) {
         return;
     }
-    if (ui_view(ui)->ops->object == OBJECT_CLUSTER && !has_dialog) {
-        overview_select_new_problem(ui_view(ui));
+    if (ui_view(ui)->ops->select_news != NULL && !has_dialog) {
+        ui_view(ui)->ops->select_news(ui_view(ui));
     }
     ui_select_created(ui, !has_dialog);
 }

@@ -11,9 +11,12 @@
 #include "console/core/views/view.h"
 
 struct screen;
+struct task_host;
 
 enum {
     UI_MAX_DEPTH = 32,
+    UI_MAX_KEPT_VIEWS = 32,
+    UI_MAX_STATES = 16,
     /* Copied text is sent to the terminal in base64, and xterm accepts only about 100 kB. */
     UI_MAX_COPY_BYTES = 48 << 10,
     UI_RESULT_DISPLAY_MS = 5000,
@@ -23,12 +26,24 @@ enum {
     UI_MAX_INTERVAL_MS = 600000
 };
 
-/* The picker refers to its partition and replica by id, because each poll replaces the snapshot. */
-struct leader_picker {
-    bool open;
-    char topic[ACTION_TOPIC_BYTES];
-    int32_t partition;
-    int32_t broker; /* The replica under the cursor. */
+/* A feature's dialog in place of the detail pane. It has the keyboard until it clears ui.picker. */
+struct picker {
+    void (*handle_key)(struct ui *ui, int key);
+    int (*draw)(struct ui *ui, struct screen *s, struct area body); /* Returns the rows used. */
+};
+
+/* Work that needs the terminal for another program, while the event loop keeps running. */
+struct terminal_job {
+    /* Returns true once the job has ended. The application calls it every few milliseconds. */
+    bool (*poll)(struct terminal_job *job, const struct task_host *host);
+    void (*interrupt)(struct terminal_job *job); /* Handles Ctrl+C. */
+    void (*free)(struct terminal_job *job);
+};
+
+/* Data that a feature keeps for as long as the UI exists; see ui_state(). */
+struct ui_state_type {
+    size_t size;
+    void (*release)(void *state); /* Frees what the data refers to. May be NULL. */
 };
 
 struct menu {
@@ -49,7 +64,7 @@ struct ui {
     const struct grammar *grammar; /* The commands of the prompt; borrowed. */
     /* The cluster-wide views opened so far. They live until ui_free(), so that they keep their
      * cursor, filter and sort order. The stack borrows these views and owns all others. */
-    struct view *screens[VIEW_NAMED_COUNT];
+    struct view *screens[UI_MAX_KEPT_VIEWS];
     struct view *stack[UI_MAX_DEPTH]; /* Open views; the last one is visible. */
     int depth;
     /* The latest polled cluster state (reference-counted); NULL before the first poll. */
@@ -58,10 +73,10 @@ struct ui {
     const struct model *recorded;
     int past_index; /* Position in the recording, from 1 to past_count. */
     int past_count;
-    enum record_format format;
-    /* The last choice of columns for records, which applies to every list of that topic. */
-    struct record_columns record_columns;
-    char record_columns_topic[ACTION_TOPIC_BYTES];
+    struct {
+        const struct ui_state_type *type;
+        void *data;
+    } states[UI_MAX_STATES];
     /* The health of each configured cluster (not owned); NULL until the cluster list is opened. */
     const struct view_contexts *contexts;
     /* When `quit` is set, the name of the cluster to connect to next, or "" to exit the program. */
@@ -83,7 +98,7 @@ struct ui {
                       */
     struct prompt prompt;
     struct menu menu;
-    struct leader_picker picker;
+    const struct picker *picker; /* NULL unless one is open. */
     struct action action;
     struct action_panel panel;
     struct change_journal *journal; /* Actions look up earlier ones; borrowed. May be NULL. */
@@ -126,22 +141,15 @@ struct ui {
     char *copy; /* Text that the application should copy to the clipboard and then free, or NULL. */
     /* The file to which the application should export the current table, or "". */
     char write_to[PROMPT_MAX_BYTES + 1];
-    /* A confirmed record that the application should produce and then free, or NULL. */
-    struct message *outgoing;
-    char outgoing_topic[ACTION_TOPIC_BYTES];
-    bool has_editor;
-    /* A record that the application should open in the editor and then free, or NULL. The offset of
-     * a new record is -1. */
-    struct message *editing;
-    char editing_topic[ACTION_TOPIC_BYTES];
-    /* A group that the application should mute or unmute, and then free, or NULL. */
-    char *mute_group;
-    bool mutes;
+    bool has_terminal;        /* The application can run a terminal_job. */
+    struct terminal_job *job; /* One that it should run and then free, or NULL. */
 };
 
-/* Initializes the UI with the overview screen open. The arguments must outlive the UI. */
+/* Initializes the UI with the first tab open. The arguments must outlive the UI. */
 void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap, int interval_ms);
 void ui_free(struct ui *ui);
+/* Returns the UI's data of this type, which starts zeroed. */
+void *ui_state(struct ui *ui, const struct ui_state_type *type);
 void ui_key(struct ui *ui, int key, int screen_rows_count);
 void ui_paste(struct ui *ui, int key);
 /* Handles a mouse event at a position of the frame that was last drawn on `s`. */

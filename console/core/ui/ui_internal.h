@@ -8,8 +8,8 @@
 void view_stack_push(struct ui *ui, const struct view_target *to);
 /* Like view_stack_push, and closes the current view. */
 void view_stack_replace(struct ui *ui, const struct view_target *to);
-/* Opens view `id` without restricting it to one topic, group or broker. */
-void view_stack_open(struct ui *ui, enum view_id id);
+/* Opens a view without restricting it to one topic, group or broker. */
+void view_stack_open(struct ui *ui, const struct view_ops *ops);
 /* Opens the detail view for the selected table row. */
 void view_stack_open_selected(struct ui *ui);
 /* Returns to the previous view, if there is one. */
@@ -58,14 +58,9 @@ void sort_picker_choose(struct ui *ui, int choice);
 /* Draws the picker so that it ends on `row`. Returns its first row. */
 int sort_picker_draw(const struct ui *ui, struct screen *s, int row);
 
-/* Draws the leader picker or the details of the selected row at the bottom of `body`. Returns the
+/* Draws the open picker or the details of the selected row at the bottom of `body`. Returns the
  * number of rows used. */
-int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body);
-
-void leader_picker_open(struct ui *ui, const char *topic, int32_t partition);
-void leader_picker_handle_key(struct ui *ui, int key);
-/* Returns the picker's partition, or NULL if the picker is closed or the partition was deleted. */
-const struct model_partition *leader_picker_partition(const struct ui *ui);
+int detail_pane_draw(struct ui *ui, struct screen *s, struct area body);
 
 /* Draws the action dialog at the bottom of the screen, below row `top` if it fits there. Returns
  * its first row. */

@@ -2,12 +2,19 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/ui_internal.h"
 #include "console/core/views/view.h"
-#include "console/features/records/screens/messages.h"
+
+/* Returns the element of ui->screens that has this kind of view, or that is free for it. */
+static struct view **find_screen(struct ui *ui, const struct view_ops *ops)
+{
+    int at = FIND_INDEX(i, UI_MAX_KEPT_VIEWS, ui->screens[i] == NULL || ui->screens[i]->ops == ops);
+    ASSERT(at >= 0);
+    return &ui->screens[at];
+}
 
 /* Frees a view that has left the stack, unless it is one of the cluster-wide screens. */
 static void close_view(struct ui *ui, struct view *v)
 {
-    if (v->id >= VIEW_NAMED_COUNT || ui->screens[v->id] != v) {
+    if (!v->ops->is_kept || *find_screen(ui, v->ops) != v) {
         view_free(v);
     }
 }
@@ -17,43 +24,42 @@ void view_stack_free(struct ui *ui)
     while (ui->depth > 0) {
         close_view(ui, ui->stack[--ui->depth]);
     }
-    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
+    for (int i = 0; i < UI_MAX_KEPT_VIEWS; i++) {
         view_free(ui->screens[i]);
     }
 }
 
 static struct view *screen_for(struct ui *ui, const struct view_target *to)
 {
-    if (ui->screens[to->id] == NULL) {
-        ui->screens[to->id] = view_new(to);
+    struct view **screen = find_screen(ui, to->ops);
+    if (*screen == NULL) {
+        *screen = view_new(to);
     }
-    return ui->screens[to->id];
+    return *screen;
 }
 
 static bool is_unscoped(const struct view_target *to)
 {
-    return to->topic == NULL && to->group == NULL && to->transaction == NULL &&
-           to->command == NULL && to->client == NULL && to->change == NULL && to->rack == NULL &&
-           to->nodes == NULL && to->subject == NULL && to->connector == NULL &&
-           to->broker == MODEL_NO_BROKER && to->reason == MODEL_REASON_NONE &&
-           to->events.from_ms == 0 && to->events.to_ms == 0 && to->events.user == NULL &&
-           !to->has_pair && to->section == NULL;
+    return to->topic == NULL && to->group == NULL && to->name == NULL && to->command == NULL &&
+           to->client == NULL && to->arguments == NULL && to->broker == MODEL_NO_BROKER &&
+           to->reason == MODEL_REASON_NONE && to->events.from_ms == 0 && to->events.to_ms == 0 &&
+           to->events.user == NULL && !to->has_pair && to->section == NULL;
 }
 
-static void apply_record_display(const struct ui *ui, struct view *v)
+static void enter_view(struct ui *ui, struct view *v)
 {
-    v->format = ui->format;
-    if (v->records != NULL && str_equal(v->scope.topic, ui->record_columns_topic)) {
-        messages_set_columns(v, &ui->record_columns);
+    v->hide_internal = ui->hide_internal;
+    if (v->ops->enter != NULL) {
+        v->ops->enter(ui, v);
     }
 }
 
 void view_stack_push(struct ui *ui, const struct view_target *to)
 {
     bool unscoped = is_unscoped(to);
-    bool kept = unscoped && to->id < VIEW_NAMED_COUNT;
-    if (kept ? ui_view(ui) == ui->screens[to->id]
-             : unscoped && ui_view(ui)->id == to->id && ui_view(ui)->scope.topic == NULL) {
+    bool kept = unscoped && to->ops->is_kept;
+    if (kept ? ui_view(ui) == *find_screen(ui, to->ops)
+             : unscoped && ui_view(ui)->ops == to->ops && ui_view(ui)->scope.topic == NULL) {
         return;
     }
     if (ui->depth == UI_MAX_DEPTH) {
@@ -62,9 +68,8 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
         ui->depth--;
     }
     struct view *v = kept ? screen_for(ui, to) : view_new(to);
-    v->hide_internal = ui->hide_internal;
     memcpy(v->is_key_dimmed, ui_view(ui)->is_key_dimmed, sizeof v->is_key_dimmed);
-    apply_record_display(ui, v);
+    enter_view(ui, v);
     v->is_on_screen = true;
     v->table.is_cursor_drawn = false;
     row_order_clear(&v->table.order);
@@ -89,9 +94,9 @@ void view_stack_replace(struct ui *ui, const struct view_target *to)
     close_view(ui, replaced);
 }
 
-void view_stack_open(struct ui *ui, enum view_id id)
+void view_stack_open(struct ui *ui, const struct view_ops *ops)
 {
-    view_stack_push(ui, &VIEW_TARGET(id));
+    view_stack_push(ui, &VIEW_TARGET(ops));
 }
 
 void view_stack_pop(struct ui *ui)
@@ -100,8 +105,7 @@ void view_stack_pop(struct ui *ui)
         view_release_snapshot(ui_view(ui));
         close_view(ui, ui->stack[--ui->depth]);
         struct view *v = ui_view(ui);
-        v->hide_internal = ui->hide_internal;
-        apply_record_display(ui, v);
+        enter_view(ui, v);
         view_show(v, ui_displayed_model(ui));
         ui->refresh = true;
     }
@@ -109,8 +113,8 @@ void view_stack_pop(struct ui *ui)
 
 void view_stack_open_target(struct ui *ui, const struct view_target *to)
 {
-    if (view_ops_of(to->id)->source == SOURCE_RECORDS && ui->recorded != NULL) {
-        UI_INFORM(ui, "recordings do not contain messages; press Esc to return to live data");
+    if (to->ops->playback_refusal != NULL && ui->recorded != NULL) {
+        UI_INFORM(ui, "%s; press Esc to return to live data", to->ops->playback_refusal);
     } else {
         view_stack_push(ui, to);
     }
@@ -155,7 +159,7 @@ void view_stack_toggle_internal(struct ui *ui)
 void view_stack_toggle_help(struct ui *ui)
 {
     if (ui_view(ui)->ops->source != SOURCE_GRAMMAR) {
-        view_stack_open(ui, VIEW_HELP);
+        view_stack_open(ui, &view_help);
         return;
     }
     while (ui->depth > 1 && ui_view(ui)->ops->source == SOURCE_GRAMMAR) {

@@ -1,14 +1,18 @@
 #include "console/core/views/command_target.h"
 
-#include "console/core/poller/registry_api.h"
-#include "console/core/snapshot/transactions.h"
 #include "console/core/text/command.h"
 #include "console/core/text/name_match.h"
-#include "console/features/connect/facts.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {
     return starts_with(c->synopsis + (c->synopsis[0] == '['), name);
+}
+
+/* Returns the placeholder for the view's view_target.name, or NULL. */
+static const char *own_placeholder(const struct view_ops *ops)
+{
+    const struct object_kind *kind = ops->object != NULL ? ops->object : ops->rows;
+    return kind != NULL ? kind->placeholder : NULL;
 }
 
 static bool parse_filter(struct command_target *out, const struct command *c,
@@ -33,8 +37,7 @@ static struct view_target target_of_form(const struct command *c)
 {
     const char *option = text_or(command_form_option(c), "");
     bool lists_lagging = str_equal(option, "--under-replicated");
-    return VIEW_TARGET(view_id_of(c->view), .partition = ANY_PARTITION, .section = c->section,
-                       .shows_diff = str_equal(option, "--diff"),
+    return VIEW_TARGET(c->view, .partition = ANY_PARTITION, .section = c->section,
                        .is_leader_only = str_equal(c->name, "broker describe --leaders"),
                        .reason = lists_lagging ? MODEL_REASON_OUT_OF_SYNC : MODEL_REASON_NONE);
 }
@@ -57,25 +60,13 @@ bool command_target_parse(struct command_target *out, const struct command *c,
     if (starts_with_placeholder(c, "TOPIC-PARTITION")) {
         return parse_partition(out, words[0], text);
     }
-    to->subject = starts_with_placeholder(c, "SUBJECT") ? words[0] : NULL;
-    if (starts_with_placeholder(c, "SUBJECT FILE")) {
-        to->words = words + 1;
-        to->word_count = count - 1;
-        json_auto_t *schema = registry_parse_schema(to->words, to->word_count, text);
-        return schema != NULL;
-    }
-    to->has_base = starts_with_placeholder(c, "SUBJECT [OLD") && count > 1;
-    for (int i = 1; to->subject != NULL && i < count; i++) {
-        int64_t *version = to->has_base && i == 1 ? &to->base_version : &to->version;
-        if (!str_equal(words[i], "latest") &&
-            (!str_parse_unsigned(words[i], INT32_MAX, version) || *version == 0)) {
-            return ERR_FAIL(text, false, "%s: expected a version number or latest", words[i]);
-        }
+    const char *own = own_placeholder(c->view);
+    to->name = own != NULL && starts_with_placeholder(c, own) ? words[0] : NULL;
+    if (c->view->parse != NULL) {
+        return c->view->parse(to, words + 1, count - 1, text);
     }
     to->topic = starts_with_placeholder(c, "TOPIC") ? words[0] : NULL;
     to->group = starts_with_placeholder(c, "GROUP") ? words[0] : NULL;
-    to->connector = starts_with_placeholder(c, "CONNECTOR") ? words[0] : NULL;
-    to->transaction = starts_with_placeholder(c, "TXN") ? words[0] : NULL;
     return !starts_with_placeholder(c, "BROKER") ||
            command_parse_broker(words[0], &to->broker, text);
 }
@@ -84,10 +75,10 @@ static const char *find_argument(struct arena *arena, const struct command *c,
                                  const struct view_target *t)
 {
     const char *broker = t->broker == MODEL_NO_BROKER ? NULL : arena_printf(arena, "%d", t->broker);
-    const char *const names[][2] = {{"TOPIC", t->topic},     {"GROUP", t->group},
-                                    {"BROKER", broker},      {"CONNECTOR", t->connector},
-                                    {"TXN", t->transaction}, {"SUBJECT", t->subject},
-                                    {"ID|last", t->change}};
+    const char *const names[][2] = {{"TOPIC", t->topic},
+                                    {"GROUP", t->group},
+                                    {"BROKER", broker},
+                                    {own_placeholder(t->ops), t->name}};
     const char *placeholder = TEXT_FORMAT("%.*s", (int)strcspn(c->synopsis, " ["), c->synopsis);
     int at = FIND_INDEX(i, (int)ARRAY_LENGTH(names), str_equal(names[i][0], placeholder));
     return at < 0 ? NULL : names[at][1];
@@ -107,19 +98,17 @@ const char *command_target_selected(struct arena *arena, const struct command *c
                    find_argument(arena, c, &v->scope));
 }
 
-/* Set-aside items can outlive their topic. */
 static bool topic_exists(const struct view_target *target, const struct model *m,
                          struct err_text *text)
 {
     const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
-    if (target->topic != NULL && view_ops_of(target->id)->rows != OBJECT_SET_ASIDE &&
+    if (target->topic != NULL && !target->ops->allows_missing_topic &&
         (t == NULL || t->error != NULL)) {
         return ERR_FAIL(text, false, "topic %.249s: %s%s", target->topic,
                         t == NULL ? "not found" : t->error,
                         name_match_suggest_topic(m, target->topic, TEXT_BUFFER));
     }
-    if (view_ops_of(target->id)->object == OBJECT_PARTITION &&
-        view_target_has_partition(view_ops_of(target->id), target) &&
+    if (target->ops->object == &object_partition && view_target_has_partition(target) &&
         model_find_partition(m, target->topic, target->partition) == NULL) {
         return ERR_FAIL(text, false, "partition %.249s-%d: not found", target->topic,
                         (int)target->partition);
@@ -130,36 +119,19 @@ static bool topic_exists(const struct view_target *target, const struct model *m
 bool command_target_exists(const struct view_target *target, const struct model *m,
                            struct err_text *text)
 {
-    const struct view_ops *ops = view_ops_of(target->id);
+    const struct view_ops *ops = target->ops;
     if (!topic_exists(target, m, text)) {
         return false;
     }
-    /* A group may have configs before its first member joins. */
-    if (target->group != NULL && ops->rows != OBJECT_SETTING &&
+    if (target->group != NULL && !ops->allows_missing_group &&
         model_find_group(m, target->group) == NULL) {
         bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
         return ERR_FAIL(text, false, "group %.255s: %s%s", target->group,
                         listed ? "not found" : "not all groups could be listed",
                         name_match_suggest_group(m, target->group, TEXT_BUFFER));
     }
-    if (target->transaction != NULL && transaction_find(m, target->transaction) == NULL) {
-        return ERR_FAIL(text, false, "transaction %.255s: %s", target->transaction,
-                        m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
-                            ? "not found"
-                            : "not all transactions could be listed");
-    }
-    if (m->is_recorded &&
-        (ops->fields == &connect_offset_fields || ops->fields == &connect_plugin_fields)) {
-        return ERR_FAIL(text, false, "recordings omit the offsets and plug-ins of Kafka Connect");
-    }
-    if (target->connector != NULL && connector_find(m, target->connector) == NULL) {
-        return ERR_FAIL(text, false, "connector %.255s: %s", target->connector,
-                        m->parts[MODEL_CONNECT].read_ms != 0
-                            ? "not found"
-                            : "the connectors could not be listed");
-    }
     if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
         return ERR_FAIL(text, false, "broker %d: not found", (int)target->broker);
     }
-    return true;
+    return ops->exists == NULL || ops->exists(target, m, text);
 }

@@ -11,7 +11,7 @@ struct command_target {
     char line[SECURITY_LINE_BYTES];
 };
 
-/* The first placeholder of c->synopsis (TOPIC, GROUP, TXN or BROKER) says what the first argument
+/* The first placeholder of c->synopsis (such as TOPIC or BROKER) says what the first argument
  * selects. The caller has checked `count`. Returns false and sets `text` for a bad argument. */
 bool command_target_parse(struct command_target *out, const struct command *c,
                           const char *const words[], int count, struct err_text *text);

@@ -3,6 +3,7 @@
 
 #include "console/core/term/column.h"
 #include "console/core/text/command.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/view.h"
 
 /* What a line of the help table shows; stored in row_id.number. */
@@ -213,7 +214,7 @@ static void select_page(struct view *v)
 
 static bool open_section(const struct view *v, const struct row *row, struct view_target *to)
 {
-    to->id = v->id;
+    to->ops = v->ops;
     to->command = row->owner;
     return row->owner != NULL;
 }
@@ -236,7 +237,8 @@ static void load(struct view *v)
 
 const struct view_ops view_help = {
     .name = "help",
-    .pane = PANE_FULL_VALUE,
+    .position = 450,
+    .pane = pane_full_value,
     .source = SOURCE_GRAMMAR,
     VIEW_COLUMNS(columns),
     .load = load,

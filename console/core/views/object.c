@@ -2,36 +2,43 @@
 
 #include "console/core/views/view.h"
 
-enum {
-    NUMBERED_BY_BROKER = OBJECT_BROKER | OBJECT_QUORUM_NODE | OBJECT_DIRECTORY,
-    NUMBERED_BY_PARTITION =
-        OBJECT_REPLICA | OBJECT_PARTITION | OBJECT_RECORD | OBJECT_RECORD_LIST | OBJECT_DRAFT_RECORD
-};
+const struct object_kind object_screen = {};
+const struct object_kind object_context = {};
+const struct object_kind object_with_events = {};
+const struct object_kind object_with_settings = {.base = &object_with_events};
+const struct object_kind object_cluster = {.base = &object_with_settings};
+const struct object_kind object_broker = {.number = NUMBER_BROKER, .base = &object_with_settings};
+const struct object_kind object_directory = {NAME_DIRECTORY, NUMBER_BROKER,
+                                             .base = &object_with_events};
+const struct object_kind object_replica = {NAME_TOPIC, NUMBER_PARTITION,
+                                           .base = &object_with_settings};
+const struct object_kind object_partition = {NAME_TOPIC, NUMBER_PARTITION,
+                                             .base = &object_with_settings};
+const struct object_kind object_topic = {NAME_TOPIC, .base = &object_with_settings};
+const struct object_kind object_group = {NAME_GROUP, .base = &object_with_settings};
+const struct object_kind object_client = {.name = NAME_CLIENT};
 
 /* Returns the member of a target that names an object of this kind, or NULL. */
-static const char **find_name(struct view_target *t, enum object_kind kind)
+static const char **find_name(struct view_target *t, const struct object_kind *kind)
 {
-    const struct {
-        int kinds;
-        const char **name;
-    } members[] = {
-        {OBJECT_TOPIC | OBJECT_BACKUP | NUMBERED_BY_PARTITION, &t->topic},
-        {OBJECT_DIRECTORY, &t->directory},
-        {OBJECT_GROUP, &t->group},
-        {OBJECT_CLIENT, &t->client},
-        {OBJECT_TRANSACTION, &t->transaction},
-        {OBJECT_CONNECTOR, &t->connector},
-        {OBJECT_SUBJECT, &t->subject},
-        {OBJECT_CHANGE, &t->change},
-    };
-    int at = FIND_INDEX(i, ARRAY_LENGTH(members), (members[i].kinds & (int)kind) != 0);
-    return at < 0 ? NULL : members[at].name;
+    const char **members[] = {[NAME_TOPIC] = &t->topic,
+                              [NAME_GROUP] = &t->group,
+                              [NAME_CLIENT] = &t->client,
+                              [NAME_DIRECTORY] = &t->directory,
+                              [NAME_OWN] = &t->name};
+    return kind != NULL ? members[kind->name] : NULL;
+}
+
+static enum object_number number_of(const struct object_kind *kind)
+{
+    return kind != NULL ? kind->number : NUMBER_NOWHERE;
 }
 
 static struct object select_row(const struct view *v)
 {
     const struct table *t = &v->table;
-    enum object_kind kind = v->scope.section != NULL ? v->scope.section->rows : v->ops->rows;
+    const struct object_kind *kind =
+        v->scope.section != NULL ? v->scope.section->rows : v->ops->rows;
     struct object o = {kind, .view = v, .mark_count = row_selection_count(&t->marks)};
     o.row = o.mark_count > 0 || t->selection_lost ? NULL : table_selected(t);
     for (size_t i = 0; o.mark_count == 1 && o.row == NULL && i < t->row_count; i++) {
@@ -52,22 +59,37 @@ struct object object_selected(const struct view *v, enum object_role role)
     if (role == OBJECT_OF_ROW) {
         return select_row(v);
     }
-    enum object_kind kind = role == OBJECT_OF_VIEW ? v->ops->object : OBJECT_SCREEN;
+    const struct object_kind *kind = role == OBJECT_OF_VIEW ? v->ops->object : &object_screen;
     struct view_target scope = v->scope;
-    kind = kind == OBJECT_RECORD && scope.is_draft ? OBJECT_DRAFT_RECORD : kind;
-    kind = kind == OBJECT_PARTITION && scope.partition == ANY_PARTITION ? OBJECT_TOPIC : kind;
+    kind = kind == &object_partition && scope.partition == ANY_PARTITION ? &object_topic : kind;
     const char **name = find_name(&scope, kind);
     return (struct object){kind, name != NULL ? *name : "",
-                           (kind & NUMBERED_BY_BROKER) != 0 ? scope.broker : scope.partition,
+                           number_of(kind) == NUMBER_BROKER ? scope.broker : scope.partition,
                            .view = v};
 }
 
-struct object object_find(const struct view *v, enum object_kind kind)
+struct object object_find(const struct view *v, const struct object_kind *kind)
 {
     struct object o = select_row(v);
-    return o.kind == kind                                 ? o
-           : v->ops->object == kind && !v->scope.is_draft ? object_selected(v, OBJECT_OF_VIEW)
-                                                          : (struct object){.view = v};
+    return o.kind == kind           ? o
+           : v->ops->object == kind ? object_selected(v, OBJECT_OF_VIEW)
+                                    : (struct object){.view = v};
+}
+
+const char *object_find_argument(const struct view *v, const char *placeholder)
+{
+    const struct object_kind *const kinds[] = {select_row(v).kind, v->ops->object};
+    FOR_EACH(kind, kinds, ARRAY_LENGTH(kinds)) {
+        if (*kind != NULL && str_equal((*kind)->placeholder, placeholder)) {
+            return object_find(v, *kind).name;
+        }
+    }
+    return NULL;
+}
+
+bool object_is_changed_in_bulk(const struct object_kind *kind)
+{
+    return kind == &object_topic || kind == &object_group;
 }
 
 bool object_includes_row(const struct object *o, const struct row *row)
@@ -81,9 +103,9 @@ void object_limit_target(const struct object *o, struct view_target *to)
     if (name != NULL) {
         *name = o->name;
     }
-    if ((o->kind & NUMBERED_BY_BROKER) != 0) {
+    if (number_of(o->kind) == NUMBER_BROKER) {
         to->broker = (int32_t)o->number;
-    } else if ((o->kind & NUMBERED_BY_PARTITION) != 0) {
+    } else if (number_of(o->kind) == NUMBER_PARTITION) {
         to->partition = (int32_t)o->number;
     } else if (name == &to->topic) {
         to->partition = ANY_PARTITION;
@@ -93,10 +115,10 @@ void object_limit_target(const struct object *o, struct view_target *to)
 const char *object_spell(struct arena *arena, const struct object *o)
 {
     ASSERT(o->name != NULL);
-    if (o->kind == OBJECT_BROKER || o->kind == OBJECT_QUORUM_NODE) {
+    if (number_of(o->kind) == NUMBER_BROKER && o->kind->name == NAME_NOWHERE) {
         return arena_printf(arena, "%d", (int)o->number);
     }
-    if ((o->kind & NUMBERED_BY_PARTITION) == 0 || o->number == ANY_PARTITION) {
+    if (number_of(o->kind) != NUMBER_PARTITION || o->number == ANY_PARTITION) {
         return o->name;
     }
     const char *usual = arena_printf(arena, "%s-%d", o->name, (int)o->number);

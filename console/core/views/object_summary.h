@@ -12,9 +12,16 @@ struct object_summary {
     char facts[TEXT_MAX]; /* Separated by commas, the most important first. */
 };
 
-/* These fill a zeroed summary of the object in the view's scope. v->model must be set. */
-void object_summary_of_topic(const struct view *v, struct object_summary *out);
-void object_summary_of_group(const struct view *v, struct object_summary *out);
-void object_summary_of_broker(const struct view *v, struct object_summary *out);
+/* A field with the words around it. It is left out unless its value is positive. */
+struct summary_fact {
+    const char *before;
+    const char *key; /* NULL ends a list of facts. */
+    const char *after;
+};
+
+/* Summarizes a row of the view `list`, so that the page and the list cannot disagree. */
+void object_summary_add_row(const struct view_ops *list, const struct model *m,
+                            const struct row *row, const struct summary_fact *facts,
+                            struct object_summary *out);
 /* Draws two lines, and returns the row after them. */
 int object_summary_draw(const struct object_summary *summary, struct screen *s, int row);

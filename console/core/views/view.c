@@ -1,45 +1,93 @@
-/* Finds a view by its id or name. Only this file refers to every view. */
+/* Collects the views of all features, and what each feature adds to the views of the others. */
 #include "console/core/views/view.h"
 
-static const struct view_ops *const views[VIEW_COUNT] = {
-#define X(id, ops) [id] = &ops,
-    VIEW_TABLE(X)
-#undef X
-};
+#include "console/core/feature.h"
+#include "console/core/views/screens.h"
 
-const struct view_ops *view_ops_of(enum view_id id)
+enum { MAX_VIEWS = 96, MAX_EXTENSIONS = 8 };
+
+static const struct view_ops *views[MAX_VIEWS + 1];
+static const struct view_extension *extensions[MAX_VIEWS][MAX_EXTENSIONS + 1];
+
+static void add_view(const struct view_ops *ops, int count)
 {
-    ASSERT((int)id >= 0 && id < VIEW_COUNT);
-    return views[id];
+    int at = count;
+    ASSERT(count < MAX_VIEWS);
+    for (; at > 0 && ops->position != 0 &&
+           (views[at - 1]->position == 0 || views[at - 1]->position > ops->position);
+         at--) {
+        views[at] = views[at - 1];
+    }
+    views[at] = ops;
 }
 
-bool view_by_name(const char *name, enum view_id *id)
+static void add_extension(const struct view_extension **list, const struct view_extension *added)
 {
-    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
-        if (strcmp(views[i]->name, name) == 0) {
-            *id = (enum view_id)i;
-            return true;
+    int at = FIND_INDEX(i, MAX_EXTENSIONS, list[i] == nullptr);
+    ASSERT(at >= 0);
+    for (; at > 0 && list[at - 1]->position > added->position; at--) {
+        list[at] = list[at - 1];
+    }
+    list[at] = added;
+}
+
+static void collect_extensions(int view)
+{
+    FEATURES_EACH(screens, screens) {
+        for (auto x = screens->extensions; x != nullptr && *x != nullptr; x++) {
+            if ((*x)->view == nullptr || str_equal((*x)->view, views[view]->name)) {
+                add_extension(extensions[view], *x);
+            }
         }
     }
-    return false;
 }
 
-enum view_id view_id_of(const struct view_ops *ops)
+const struct view_ops *const *view_all()
 {
-    int id = 0;
-    while (views[id] != ops) {
-        id++;
-        ASSERT(id < VIEW_COUNT);
+    if (views[0] != nullptr) {
+        return views;
     }
-    return (enum view_id)id;
+    int count = 0;
+    add_view(&view_contexts, count++);
+    add_view(&view_help, count++);
+    FEATURES_EACH(screens, screens) {
+        for (auto ops = screens->views; ops != nullptr && *ops != nullptr; ops++) {
+            add_view(*ops, count++);
+        }
+    }
+    for (int view = 0; view < count; view++) {
+        collect_extensions(view);
+    }
+    return views;
 }
 
-struct view *view_new(const struct view_target *to)
+/* Returns the index of the view, or that of the NULL after the last view. */
+static int find_index(const char *name)
 {
-    return view_new_with_ops(view_ops_of(to->id), to);
+    const struct view_ops *const *all = view_all();
+    int at = 0;
+    while (all[at] != nullptr && strcmp(all[at]->name, name) != 0) {
+        at++;
+    }
+    return at;
 }
 
-struct view_section view_target_section(const struct view_target *t)
+const struct view_ops *view_named(const char *name)
 {
-    return view_find_section(view_ops_of(t->id), t);
+    const struct view_ops *ops = views[find_index(name)];
+    ASSERT(ops != nullptr);
+    return ops;
+}
+
+const struct view_ops *view_find_kept(const char *name)
+{
+    const struct view_ops *ops = views[find_index(name)];
+    return ops != nullptr && ops->is_kept ? ops : nullptr;
+}
+
+const struct view_extension *const *view_extensions_of(const struct view_ops *ops)
+{
+    int at = find_index(ops->name);
+    ASSERT(views[at] != nullptr);
+    return extensions[at];
 }

@@ -1,7 +1,10 @@
 /* A view is one screen of the console: a table over part of a cluster snapshot.
  *
  * struct view_ops defines each kind of view. struct view is an open instance with its own cursor,
- * filter and sort order, which are preserved while another view covers it. Views do no I/O. */
+ * filter and sort order, which are preserved while another view covers it. Views do no I/O.
+ *
+ * A feature lists its views in screens.h. It links to the view of another feature by that view's
+ * name, as an operator does at the prompt, and adds to it with a struct view_extension. */
 #pragma once
 
 #include "console/core/health/condition_causes.h"
@@ -10,70 +13,10 @@
 #include "console/core/term/column.h"
 #include "console/core/term/table.h"
 #include "console/core/views/object.h"
-#include "console/features/records/formats/format.h"
-#include "console/features/records/scan/key_sample.h"
-#include "console/features/records/scan/record_list.h"
 
-/* The id and the operations of each view. */
-/* clang-format off */
-#define VIEW_TABLE(X) \
-    /* The views up to VIEW_LOG_DIRS are cluster-wide and have a tab. */ \
-    X(VIEW_OVERVIEW, view_overview) \
-    X(VIEW_BROKERS, view_brokers) \
-    X(VIEW_TOPICS, view_topics) \
-    X(VIEW_PARTITIONS, view_partitions) \
-    X(VIEW_GROUPS, view_groups) \
-    X(VIEW_QUORUM, view_quorum) \
-    X(VIEW_EVENTS, view_events) \
-    X(VIEW_REASSIGNMENTS, view_reassignments) \
-    X(VIEW_CLIENTS, view_clients) \
-    X(VIEW_TRANSACTIONS, view_transactions) \
-    /* The Security tab's lists. */ \
-    X(VIEW_USERS, view_users) \
-    X(VIEW_ACLS, view_acls) \
-    X(VIEW_LIMITS, view_limits) /* Quotas and policy rules. */ \
-    X(VIEW_EXPIRY, view_expiry) /* Certificates and delegation tokens. */ \
-    X(VIEW_CONNECTORS, view_connectors) \
-    X(VIEW_CONFIGS, view_configs) /* Settings, with log levels or feature levels. */ \
-    X(VIEW_LOG_DIRS, view_log_dirs) \
-    /* One group's partitions and offsets. The next three show other parts. */ \
-    X(VIEW_GROUP, view_group) \
-    X(VIEW_GROUP_MEMBERS, view_group_members) \
-    X(VIEW_GROUP_TASKS, view_group_tasks) \
-    X(VIEW_GROUP_TOPOLOGY, view_group_topology) \
-    X(VIEW_MESSAGES, view_messages) /* The records of a topic or partition that match a query. */ \
-    X(VIEW_MESSAGE, view_message) /* One record in full, which may be a draft. */ \
-    X(VIEW_SUBJECTS, view_subjects) /* The registry's subjects, or the versions of one. */ \
-    X(VIEW_SCHEMA, view_schema) /* A version's text, its changes, or a verdict on a file. */ \
-    X(VIEW_CONTEXTS, view_contexts) /* The clusters defined in console.ini. */ \
-    X(VIEW_TRANSACTION, view_transaction) /* The partitions of one transaction. */ \
-    X(VIEW_DIR_REPLICAS, view_dir_replicas) /* The replicas in one log directory. */ \
-    X(VIEW_DAMAGE, view_damage) /* The damaged ranges of all replicas. */ \
-    X(VIEW_CLIENT, view_client) /* One client's traffic by topic and partition. */ \
-    X(VIEW_CLIENT_FAILURES, view_client_failures) \
-    X(VIEW_PARTITION, view_partition) /* The writers and readers of a topic or partition. */ \
-    X(VIEW_WHAT_IF, view_what_if) /* What the loss of a rack or of some nodes would affect. */ \
-    X(VIEW_CHANGES, view_changes) /* The past changes in the change journal. */ \
-    X(VIEW_CHANGE, view_change) /* The objects of one of them. */ \
-    X(VIEW_INCIDENT, view_incident) /* The events of one row of VIEW_EVENTS. */ \
-    X(VIEW_CONNECTOR, view_connector) \
-    X(VIEW_CONNECTOR_OFFSETS, view_connector_offsets) \
-    X(VIEW_CONNECTOR_PLUGINS, view_connector_plugins) \
-    X(VIEW_LEADERS, view_leaders) \
-    X(VIEW_LINKS, view_links) \
-    X(VIEW_HEALING, view_healing) \
-    X(VIEW_SET_ASIDE, view_set_aside) \
-    X(VIEW_BACKUPS, view_backups) \
-    X(VIEW_HELP, view_help)
-
-enum view_id {
-#define X(id, ops) id,
-    VIEW_TABLE(X)
-#undef X
-    VIEW_COUNT,
-    VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
-};
-/* clang-format on */
+struct json_t;
+struct ui;
+struct view_poll;
 
 enum event_rows { EVENT_ROWS_INCIDENTS, EVENT_ROWS_EVENTS, EVENT_ROWS_BOTH };
 
@@ -82,30 +25,25 @@ enum event_rows { EVENT_ROWS_INCIDENTS, EVENT_ROWS_EVENTS, EVENT_ROWS_BOTH };
  * The members are as in struct view_ops. */
 struct view_section {
     const char *name;
-    enum object_kind rows;
+    const struct object_kind *rows;
     const struct column *columns;
     int column_count;
     const struct field_table *fields;
     unsigned parts;
     enum model_part_id rows_from;
+    unsigned needs; /* As in struct listing. */
 };
-
-extern const struct view_section section_quotas, section_policies, section_tokens,
-    section_certificates, section_loggers, section_features, section_mirrors;
 
 /* Identifies a view and the part of the cluster that it shows. Does not own its strings. */
 struct view_target {
-    enum view_id id;
+    const struct view_ops *ops;
     const char *topic; /* Show only this topic, or all topics if NULL. */
-    int32_t partition; /* Used only by VIEW_PARTITION, VIEW_EVENTS and the message views. */
+    int32_t partition; /* Ignored unless view_target_has_partition(). */
     const char *group;
-    const char *transaction;
-    const char *connector;
     const char *directory;
-    const char *change; /* The id of a change entry. */
     const char *client; /* A model_client.key. */
-    const char *rack;   /* The nodes of VIEW_WHAT_IF; see outage_select(). */
-    const char *nodes;
+    const char *name;   /* An object of a feature's own kind (NAME_OWN), or NULL. */
+    int64_t number;     /* A part of that object, as the view defines it. */
     const char *command; /* The list or explain command whose result is shown, or NULL. */
     int32_t broker;      /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     const struct view_section *section; /* Show only these rows, or all if NULL. */
@@ -114,30 +52,23 @@ struct view_target {
     enum model_reason_id reason;
     bool has_pair; /* Show only the partitions of `pair`. */
     struct broker_pair pair;
-    /* The list for VIEW_MESSAGES, or NULL for a new one that starts at `from`. */
-    struct record_list *records;
-    struct position from;
-    const struct message *message;
-    bool shows_schemas; /* VIEW_MESSAGE starts with the schemas of the key and the value. */
-    bool is_draft;      /* VIEW_MESSAGE previews a record to produce. */
-    const char *subject;
-    bool shows_diff;      /* VIEW_SCHEMA shows what the version has changed. */
-    int64_t version;      /* Of the subject; 0 is the latest. */
-    int64_t base_version; /* With `has_base`, a diff starts here, and not one version earlier. */
-    bool has_base;
-    const char *const *words; /* The pattern of topic list, or the files of schema check. */
+    bool has_offset; /* A view of records starts at `offset`, and not near the end. */
+    int64_t offset;
+    bool shows_details;       /* A shell command describes the rows, and does not just list them. */
+    const void *arguments;    /* For view_ops.create, or NULL. The view does not keep it. */
+    const char *const *words; /* Arguments of the command, such as a pattern. */
     int word_count;
     struct {
         int64_t from_ms; /* These Unix times are inclusive. 0 means no limit. */
         int64_t to_ms;
         const char *user; /* A name, a principal or "*", or NULL for the cluster's events. */
         enum event_rows rows;
-        int64_t id; /* VIEW_INCIDENT shows the incident of this event. */
+        int64_t id; /* An event, for the view of its incident. */
     } events;
 };
 
 /* A target that is not limited to one broker: the view, and any other members by name. */
-#define VIEW_TARGET(...) ((struct view_target){.broker = MODEL_NO_BROKER, .id = __VA_ARGS__})
+#define VIEW_TARGET(...) ((struct view_target){.broker = MODEL_NO_BROKER, .ops = __VA_ARGS__})
 
 /* The last known state of one cluster from console.ini. */
 struct view_context {
@@ -153,10 +84,7 @@ struct view_contexts {
     int count;
 };
 
-struct change_list;
-
 struct view {
-    enum view_id id;
     const struct view_ops *ops;
     struct view_target scope;
     struct arena scope_arena; /* Holds the strings of `scope`. */
@@ -174,31 +102,9 @@ struct view {
     void *extra;
     struct arena arena;  /* Likewise, for several allocations. */
     const void *summary; /* What load() has prepared in `arena` for head(), or NULL. */
-    /* The latest sample of VIEW_PARTITION, or NULL. key_session.h sets it; the view owns it. */
-    struct key_summary *keys;
-    /* VIEW_MESSAGES holds a reference to a list that record_session.h fills. */
-    struct record_list *records;
-    struct message *message; /* The record that a view of one record shows and owns. */
-    /* The hash for the key of a draft, or NULL. record_session.h sets it; the view owns it. */
-    struct partitioner_choice *partitioner;
-    /* For scope.shows_schemas. schema_session.h appends the text of one part after the other. */
-    struct {
-        bool is_requested;
-        enum message_part next_part;
-        struct bytes text;
-    } schema;
-    struct {
-        bool is_enlarged; /* The chart shows one series in place of the strip. */
-        int series;       /* An enum series_kind. */
-        int64_t span_ms;  /* The chart's time; 0 until the operator chooses one. */
-        int64_t from_ms;  /* The chart and the events omit what precedes this Unix time. */
-        struct marks known_problems;
-    } overview; /* Of VIEW_OVERVIEW. */
-    enum record_format format;
-    struct registry_reader *registry; /* Borrowed; NULL until registry_session.h sets it. */
+    void *state;         /* The view's own data, which outlasts reloads; see view_ops.create. */
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
     const struct view_contexts *contexts;
-    struct change_list *changes;   /* Owned; NULL until view_read_changes() has run. */
     const struct grammar *grammar; /* The commands that the help view lists; borrowed. */
 };
 
@@ -206,32 +112,9 @@ struct view {
 enum view_source {
     SOURCE_SNAPSHOT,
     SOURCE_HISTORY,  /* The snapshot's events, for the range in view_target.events. */
-    SOURCE_RECORDS,  /* view.records or view.message */
-    SOURCE_REGISTRY, /* view.registry */
-    SOURCE_CHANGES,  /* view.changes */
+    SOURCE_EXTERNAL, /* A service beside the cluster. A new snapshot does not change the rows. */
     SOURCE_CONTEXTS, /* view.contexts */
     SOURCE_GRAMMAR   /* view.grammar and the key table; the rows depend on the filter. */
-};
-
-/* What the pane below the table shows. */
-enum view_pane {
-    PANE_NONE,
-    PANE_OPENED_VIEW, /* The view that Enter opens. It needs only data that is polled already. */
-    PANE_FULL_VALUE,  /* The second column, if the table truncates it. */
-    PANE_BROKER_LIST, /* It takes the rows that `details` leaves. */
-    PANE_BROKER,
-    PANE_GROUP,
-    PANE_RECORD,
-    PANE_REPLICAS,
-    PANE_ACCESS,
-    PANE_PARTITION /* The keys and replicas of the view's own partition. */
-};
-
-/* A value of a connector that a row shows, and the verb of the command that sets it. */
-struct view_assignment {
-    const char *verb;
-    const char *name;
-    const char *value;
 };
 
 /* The client that a new quota would limit, or NULL, and the traffic to limit. */
@@ -247,12 +130,29 @@ struct view_head {
     int count;
 };
 
+/* Draws below the table, at the bottom of `body`, and returns the number of rows used. `row` is the
+ * selected one, or NULL. pane.h has the common panes. */
+typedef int view_pane(const struct view *v, const struct row *row, struct screen *s,
+                      struct area body);
+
+struct view_hint {
+    const char *key; /* NULL ends a list of hints. */
+    const char *label;
+};
+
+/* Only `name`, the columns and `load` are required. A *variant* of a view has the same name, and is
+ * not listed in screens.views. */
 struct view_ops {
     const char *name;
+    int position; /* The order in the manual page, where the views without one come last. */
+    bool is_kept; /* Its name opens it at the prompt, and it keeps its cursor and filter. */
     const struct column *columns;
     int column_count;
     /* The table of the rows' items if the view's JSON is an array of them, or NULL. */
     const struct field_table *fields;
+
+    /* Its data. */
+    enum view_source source;
     /* The kinds of cluster data to poll for this view, with one bit per enum model_part_id
      * value. */
     unsigned parts;
@@ -260,53 +160,95 @@ struct view_ops {
     unsigned optional_parts;
     /* The kind of cluster data (such as groups or log directories) that the table lists. */
     enum model_part_id rows_from;
-    enum view_source source;
-    enum object_kind rows;   /* The kind of object that the id of each row names. */
-    enum object_kind object; /* The kind of the one object that the whole view describes. */
-    /* Corrects the kind, name and number of o->row's object where rows are mixed. May be NULL. */
-    void (*identify_row)(struct object *o);
-    /* The tab to which the view belongs. By default it is that from which the view was opened. */
-    enum view_id tab;
-    enum view_pane pane;
+    const struct listing *listing; /* Its other needs, and its output: app/output/listing.h. */
+    const char *playback_refusal;  /* Why it cannot be opened during playback, or NULL. */
     /* Fills the view's table by calling table_add() for each row. The cluster state v->model is
      * non-NULL, except in views that need no cluster data. */
     void (*load)(struct view *v);
-    /* Asks v->registry for the details of a visible row. May be NULL. */
-    void (*request_row)(struct view *v, const struct row *row);
-    /* Returns true if the row should be shown in "problems only" mode (the `!` key). May be
-     * NULL. */
+    size_t state_size; /* If this is set, view.state starts as so many zero bytes. */
+    /* These set view.state up from view_target.arguments, and release what it refers to. */
+    void (*create)(struct view *v, const void *arguments);
+    void (*destroy)(struct view *v);
+
+    /* Its objects. */
+    const struct object_kind *rows;   /* The kind of object that the id of each row names. */
+    const struct object_kind *object; /* The kind of the one object that the view describes. */
+    /* Corrects the kind, name and number of o->row's object where rows are mixed. */
+    void (*identify_row)(struct object *o);
+    /* Returns true if the row should be shown in "problems only" mode (the `!` key). */
     bool (*has_problem)(const struct row *row);
     /* That mode also shows every object of this kind that a health line names. */
     enum cause_object_kind cause_kind;
-    row_rank_function *rank; /* Orders the rows if view.is_on_screen is set. May be NULL. */
-    /* The view that Enter opens for the object that the row's id names. The default is none. */
-    enum view_id opens;
-    /* Replaces `opens` if the view depends on the row; see view_open_row(). May be NULL. */
-    bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
-    /* Returns the group offset whose status the row shows, or NULL. This callback may be NULL. */
+    row_rank_function *rank; /* Orders the rows if view.is_on_screen is set. */
+    /* Returns the group offset whose status the row shows, or NULL. */
     const struct model_offset *(*group_offset)(const struct view *v, const struct row *row);
-    /* Adds the lines above the table to `h`. May be NULL. */
+    /* Returns what a new quota would limit. A view needs it if it has an object_client. */
+    struct view_quota (*quota)(const struct view *v, const struct row *row);
+    /* Appends the brokers to which the row's partition should move, or returns false. */
+    bool (*suggest_replicas)(const struct row *row, char out[TEXT_MAX]);
+
+    /* Its links, which are the names of other views. */
+    const char *tab;   /* It belongs under that view's tab, and not where it was opened. */
+    const char *opens; /* Enter opens that view for the object that the row's id names. */
+    /* Replaces `opens` if the view depends on the row; see view_open_row(). */
+    bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
+
+    /* Its command. By default, the first argument names an object. */
+    /* Reads the arguments after the first, or returns false and sets `text`. */
+    bool (*parse)(struct view_target *to, const char *const words[], int count,
+                  struct err_text *text);
+    /* Validates the words of the view's command and joins them into `line`, of SECURITY_LINE_BYTES,
+     * or returns false and sets `text`. */
+    bool (*join_command)(const char *const words[], int count, char *line, struct err_text *text);
+    /* Returns false and sets `text` if `m` lacks the target's own object. */
+    bool (*exists)(const struct view_target *t, const struct model *m, struct err_text *text);
+    bool is_read_on_demand; /* The screen cannot tell that before the view is open. */
+    bool allows_missing_topic;
+    bool allows_missing_group;
+    /* Returns the exit status of a command that has printed the loaded view. */
+    int (*exit_status)(const struct view *v);
+
+    /* Its screen. */
+    const char *title;       /* Replaces `name` in the title. */
+    const char *name_prefix; /* Precedes view_target.name there, as "of " does. */
+    /* Adds the lines above the table to `h`. */
     void (*head)(const struct view *v, struct view_head *h);
-    /* Adds a title and lines about a row or, if that is NULL, about the whole view. May be NULL. */
+    int head_rows; /* The rows that each of them may take, if more than two. */
+    /* Returns what to say in place of the rows if there are none, or NULL for the usual text. */
+    const char *(*explain_empty)(const struct view *v);
+    view_pane *pane;
+    /* Replaces `pane`. Adds a title and lines about a row or, if that is NULL, the whole view. */
     void (*details)(const struct view *v, const struct row *row, struct view_head *h);
     int detail_rows; /* If set, only the screen shows details: those of a row, in this height. */
-    /* Returns what a new quota would limit. A view needs it if it has an OBJECT_CLIENT. */
-    struct view_quota (*quota)(const struct view *v, const struct row *row);
-    /* Appends the brokers to which the row's partition should move, or returns false. May be NULL.
-     */
-    bool (*suggest_replicas)(const struct row *row, char out[TEXT_MAX]);
-    /* Fills `out` if the row shows a value that can be edited. May be NULL. */
-    void (*find_assignment)(const struct view *v, const struct row *row,
-                            struct view_assignment *out);
-    /* Validates the words of the view's command and joins them into `line`, of SECURITY_LINE_BYTES,
-     * or returns false and sets `text`. If it is NULL, the first argument names an object. */
-    bool (*join_command)(const char *const words[], int count, char *line, struct err_text *text);
-    /* Returns the exit status of a command that has printed the loaded view. May be NULL. */
-    int (*exit_status)(const struct view *v);
-    /* Returns true if it has handled a key that moves the cursor. May be NULL. */
-    bool (*move_cursor)(struct view *v, int key);
-    /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
+    const char *below_details; /* The view that takes the rows that `details` leaves. */
+    /* Draws the view in `area`, in place of the header lines and the table. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
+    const struct view_hint *hints; /* These replace the hints of the keys. */
+    const char *filter_hint;       /* Replaces the label of the filter key. */
+    /* Returns true if it has handled the key, which then does not have its usual effect. */
+    bool (*handle_key)(struct ui *ui, struct view *v, int key);
+    /* Called before the view is shown, and again when the operator returns to it. */
+    void (*enter)(struct ui *ui, struct view *v);
+    /* Called after a new snapshot, unless a dialog is about to act on the selected row. */
+    void (*select_news)(struct view *v);
+};
+
+/* What a feature adds to the view of another. Each operation may be NULL. */
+struct view_extension {
+    const char *view; /* Its name, or NULL for every view. */
+    int position;     /* The extensions of a view are called in this order. */
+    /* Called before each load(), to insert columns with view_insert_columns(), unless the table
+     * has other columns than the view's own. */
+    void (*add_columns)(struct view *v);
+    bool (*hides_row)(const struct view *v, const struct row *row);
+    void (*head)(const struct view *v, struct view_head *h); /* Follows the view's own lines. */
+    /* For a view that calls view_find_problem(): appends the state of the row's object to `out` and
+     * returns true, if it has a problem. `out` may be NULL. */
+    bool (*find_problem)(const struct row *row, char *out);
+    bool affects_idle_rows; /* That problem also occurs in idle objects, which ranking skips. */
+    void (*poll)(struct view_poll *p); /* As in struct listing, whose own `poll` follows. */
+    void (*extend_json)(const struct view *v, struct json_t *rows);
+    int (*exit_status)(const struct view *v);
 };
 
 #define VIEW_COLUMNS(array) .columns = (array), .column_count = sizeof(array) / sizeof *(array)
@@ -314,30 +256,39 @@ struct view_ops {
 /* A view with at least this many rows has space for borders on all sides of its panels. */
 enum { VIEW_BOXED_ROWS = 32 };
 
-#define X(id, ops) extern const struct view_ops ops;
-VIEW_TABLE(X)
-#undef X
+extern const struct view_ops view_contexts, view_help;
 
-const struct view_ops *view_ops_of(enum view_id id);
-/* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
-bool view_by_name(const char *name, enum view_id *id);
-enum view_id view_id_of(const struct view_ops *ops);
+/* Returns the views of all features in the order of their positions, followed by NULL. */
+const struct view_ops *const *view_all();
+#define FOR_EACH_VIEW(each)                                                                        \
+    for (const struct view_ops *const *each##_at = view_all(), *each; (each = *each##_at) != NULL; \
+         each##_at++)
+/* The view must exist. */
+const struct view_ops *view_named(const char *name);
+/* Finds a view with `is_kept`, such as "brokers". Returns NULL if there is none. */
+const struct view_ops *view_find_kept(const char *name);
 
-/* These return the target's section, or else the same members of its whole view. */
-struct view_section view_find_section(const struct view_ops *ops, const struct view_target *t);
+/* Returns the view's extensions, followed by NULL. */
+const struct view_extension *const *view_extensions_of(const struct view_ops *ops);
+/* Loops over those that have `operation`. */
+#define FOR_EACH_EXTENSION(x, ops, operation)                                                      \
+    for (const struct view_extension *const *x = view_extensions_of(ops); *x != NULL; x++)         \
+        if ((*x)->operation != NULL)
+/* Returns true if an extension finds a problem with the row. `out` may be NULL; otherwise it
+ * receives the state that the last such extension gives. */
+bool view_find_problem(const struct view_ops *ops, const struct row *row, bool is_idle, char *out);
+
+/* Returns the target's section, or else the same members of its whole view. */
 struct view_section view_target_section(const struct view_target *t);
 /* Returns true if the view shows the rows of this section. */
 bool view_shows_section(const struct view *v, const struct view_section *section);
 /* Returns true if the target is limited to one partition of its topic. */
-bool view_target_has_partition(const struct view_ops *ops, const struct view_target *t);
+bool view_target_has_partition(const struct view_target *t);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
 struct view *view_new(const struct view_target *to);
-/* Here and below, `ops` are those of to->id. */
-struct view *view_new_with_ops(const struct view_ops *ops, const struct view_target *to);
 /* Creates and loads a view for one frame below `parent`, which keeps the order of its rows. */
-struct view *view_new_pane(const struct view *parent, const struct view_ops *ops,
-                           const struct view_target *to);
+struct view *view_new_pane(const struct view *parent, const struct view_target *to);
 void view_free(struct view *v); /* Accepts NULL. */
 /* Refills the view from cluster state `m`, keeping the cursor, filter and sort order. The view
  * takes its own reference to `m`. */
@@ -345,21 +296,16 @@ void view_show(struct view *v, const struct model *m);
 /* Releases a view's cluster data and table rows while another view is open on top of it. The next
  * view_show() reloads them. */
 void view_release_snapshot(struct view *v);
-/* Reloads the rows after a change to hide_internal, problems_only or format. */
+/* Reloads the rows after a change to hide_internal, problems_only or state. */
 void view_reload(struct view *v);
 /* Like table_filter(), and reloads the help, whose rows depend on its filter. */
 enum err view_filter(struct view *v, const char *expression, struct err_text *text);
-/* Refills a view of changes from the change journal. Only the application calls it, since it reads
- * files. */
-void view_read_changes(struct view *v);
-/* Returns the open transaction that blocks the selected row, or NULL. */
-const struct model_transaction *view_blocking_transaction(const struct view *v);
-/* Returns the view's key sample, or NULL if there is none or the view shows a recording. */
-const struct key_summary *view_key_summary(const struct view *v);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 
 struct view_head view_head_of(const struct view *v);
+/* Adds the lines that the extensions of the view `ops` would put above `v`. */
+void view_extend_head(const struct view_ops *ops, const struct view *v, struct view_head *h);
 struct view_head view_details_of(const struct view *v, const struct row *row);
 /* Adds a line and returns its empty text, which has TEXT_MAX bytes. */
 char *view_head_line(struct view_head *h, enum style style);
@@ -394,5 +340,3 @@ enum style view_fault_style(enum model_fault fault);
 bool view_opens_rows(const struct view *v);
 /* Stores the view that Enter opens on `row` in `to`, or returns false if the row has none. */
 bool view_open_row(const struct view *v, const struct row *row, struct view_target *to);
-/* Returns the settings that a configs or loggers view shows, or NULL. v->model must be set. */
-const struct model_settings *view_find_settings(const struct view *v);

@@ -1,30 +1,25 @@
 /* An open view: its rows and its title, and the functions that the views share. */
 #include "console/core/views/view.h"
 
-#include "console/core/change_journal/change_list.h"
 #include "console/core/health/health.h"
-#include "console/core/poller/registry_api.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
-#include "console/core/snapshot/transactions.h"
 #include "console/core/text/causes.h"
 
-bool view_target_has_partition(const struct view_ops *ops, const struct view_target *t)
+bool view_target_has_partition(const struct view_target *t)
 {
+    const struct object_kind *kind = t->ops->object;
     return t->topic != NULL && t->partition != ANY_PARTITION &&
-           (ops->source == SOURCE_RECORDS || ops->source == SOURCE_HISTORY ||
-            ops->object == OBJECT_PARTITION);
+           (t->ops->source == SOURCE_HISTORY || (kind != NULL && kind->number == NUMBER_PARTITION));
 }
 
-struct view *view_new_with_ops(const struct view_ops *ops, const struct view_target *to)
+struct view *view_new(const struct view_target *to)
 {
     struct view *v = mem_zalloc(sizeof *v);
-    v->id = to->id;
-    v->ops = ops;
+    v->ops = to->ops;
     v->scope = *to;
     struct view_target *s = &v->scope;
-    const char **names[] = {&s->topic,   &s->group,   &s->transaction, &s->directory,
-                            &s->change,  &s->client,  &s->rack,        &s->nodes,
-                            &s->subject, &s->command, &s->connector,   &s->events.user};
+    const char **names[] = {&s->topic, &s->group,   &s->directory,  &s->client,
+                            &s->name,  &s->command, &s->events.user};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         *names[i] = arena_strdup_or_null(&v->scope_arena, *names[i]);
     }
@@ -33,26 +28,22 @@ struct view *view_new_with_ops(const struct view_ops *ops, const struct view_tar
         words[i] = arena_strdup(&v->scope_arena, s->words[i]);
     }
     s->words = words;
-    s->message = v->message = to->message == NULL ? NULL : message_copy(to->message);
-    if (to->records != NULL) {
-        v->records = to->records;
-        v->records->refs++;
-    } else if (v->ops->object == OBJECT_RECORD_LIST) {
-        struct query query;
-        query_init(&query, to->topic, to->partition);
-        query_seek(&query, to->from);
-        v->records = record_list_new(&query);
-    }
+    s->arguments = NULL;
     table_init(&v->table, v->ops->columns, v->ops->column_count);
     v->table.fields = v->ops->fields;
     v->pane_order = mem_zalloc(sizeof *v->pane_order);
+    if (v->ops->state_size > 0) {
+        v->state = arena_alloc(&v->scope_arena, v->ops->state_size);
+    }
+    if (v->ops->create != NULL) {
+        v->ops->create(v, to->arguments);
+    }
     return v;
 }
 
-struct view *view_new_pane(const struct view *parent, const struct view_ops *ops,
-                           const struct view_target *to)
+struct view *view_new_pane(const struct view *parent, const struct view_target *to)
 {
-    struct view *v = view_new_with_ops(ops, to);
+    struct view *v = view_new(to);
     v->is_on_screen = true;
     v->hide_internal = parent->hide_internal;
     v->table.order = *parent->pane_order;
@@ -77,18 +68,11 @@ void view_free(struct view *v)
     table_free(&v->table);
     row_order_clear(v->pane_order);
     mem_free(v->pane_order);
-    row_selection_clear(&v->overview.known_problems);
     model_unref(v->model);
     free_row_data(v);
-    mem_free(v->keys);
-    if (v->changes != NULL) {
-        change_list_free(v->changes);
+    if (v->ops->destroy != NULL) {
+        v->ops->destroy(v);
     }
-    mem_free(v->changes);
-    record_list_unref(v->records);
-    mem_free(v->message);
-    mem_free(v->partitioner);
-    bytes_free(&v->schema.text);
     arena_free(&v->scope_arena);
     mem_free(v);
 }
@@ -110,6 +94,40 @@ static void remove_graphs(struct table *t)
     }
 }
 
+static void load_rows(struct view *v)
+{
+    struct table *t = &v->table;
+    FOR_EACH_EXTENSION(x, v->ops, add_columns)
+    {
+        if (t->declared == v->ops->columns) {
+            (*x)->add_columns(v);
+        }
+    }
+    v->ops->load(v);
+    FOR_EACH_EXTENSION(x, v->ops, hides_row)
+    {
+        size_t count = 0;
+        FOR_EACH(row, t->rows, t->row_count) {
+            if (!(*x)->hides_row(v, row)) {
+                t->rows[count++] = *row;
+            }
+        }
+        t->row_count = count;
+    }
+}
+
+bool view_find_problem(const struct view_ops *ops, const struct row *row, bool is_idle, char *out)
+{
+    const struct view_extension *last = NULL;
+    FOR_EACH_EXTENSION(x, ops, find_problem)
+    {
+        if ((!is_idle || (*x)->affects_idle_rows) && (*x)->find_problem(row, NULL)) {
+            last = *x;
+        }
+    }
+    return last != NULL && (out == NULL || last->find_problem(row, out));
+}
+
 void view_reload(struct view *v)
 {
     const struct view_section *section = v->is_on_screen ? NULL : v->scope.section;
@@ -126,12 +144,8 @@ void view_reload(struct view *v)
         model_visit_cause_objects(v->model, keep_object, v);
     }
     free_row_data(v);
-    if (v->registry != NULL) {
-        v->registry->arena = &v->arena;
-    }
-    if (v->ops->source == SOURCE_REGISTRY ? v->registry != NULL
-                                          : v->model != NULL || v->ops->parts == 0) {
-        v->ops->load(v);
+    if (v->model != NULL || v->ops->parts == 0) {
+        load_rows(v);
     }
     if (!v->is_on_screen) {
         remove_graphs(&v->table);
@@ -139,12 +153,17 @@ void view_reload(struct view *v)
     table_end(&v->table);
 }
 
-struct view_section view_find_section(const struct view_ops *ops, const struct view_target *t)
+struct view_section view_target_section(const struct view_target *t)
 {
-    return t->section != NULL
-               ? *t->section
-               : (struct view_section){ops->name,   ops->rows,  ops->columns,  ops->column_count,
-                                       ops->fields, ops->parts, ops->rows_from};
+    const struct view_ops *ops = t->ops;
+    return t->section != NULL ? *t->section
+                              : (struct view_section){ops->name,
+                                                      ops->rows,
+                                                      ops->columns,
+                                                      ops->column_count,
+                                                      ops->fields,
+                                                      ops->parts,
+                                                      .rows_from = ops->rows_from};
 }
 
 bool view_shows_section(const struct view *v, const struct view_section *section)
@@ -168,19 +187,10 @@ void view_show(struct view *v, const struct model *m)
     v->table.stale =
         m != NULL && (m->unreachable_ms != 0 || model_quorum_is_lost(m)) && v->ops->parts != 0;
     v->table.model = m;
-    if (v->registry == NULL || v->table.row_count == 0) { /* A snapshot has no schemas. */
+    if (v->ops->source != SOURCE_EXTERNAL || v->table.row_count == 0) {
         view_reload(v);
     }
     model_unref(before);
-}
-
-void view_read_changes(struct view *v)
-{
-    const char *cluster_id = v->model == NULL ? NULL : v->model->cluster_id;
-    table_release_rows(&v->table);
-    v->changes = v->changes != NULL ? v->changes : mem_zalloc(sizeof *v->changes);
-    change_list_update(v->changes, cluster_id, v->scope.change);
-    view_reload(v);
 }
 
 void view_release_snapshot(struct view *v)
@@ -189,18 +199,6 @@ void view_release_snapshot(struct view *v)
     free_row_data(v);
     model_unref(v->model);
     v->table.model = v->model = NULL;
-}
-
-const struct model_transaction *view_blocking_transaction(const struct view *v)
-{
-    const struct row *row = v->ops->group_offset == NULL ? NULL : table_selected(&v->table);
-    const struct model_offset *o = row == NULL ? NULL : v->ops->group_offset(v, row);
-    return o != NULL && o->progress == MODEL_BLOCKED ? transaction_blocking(v->model, o) : NULL;
-}
-
-const struct key_summary *view_key_summary(const struct view *v)
-{
-    return v->model->is_recorded ? NULL : v->keys;
 }
 
 /* If the rows are sorted by a column, its arrow says so, and the counts are 0. */
@@ -219,12 +217,9 @@ static void add_order(const struct table *t, char out[TEXT_MAX])
 
 static const char *name_of(const struct view *v)
 {
-    return object_selected(v, OBJECT_OF_VIEW).kind == OBJECT_TOPIC      ? "topic"
-           : v->scope.section != NULL                                   ? v->scope.section->name
-           : v->scope.is_draft                                          ? "new message"
-           : v->scope.subject != NULL && v->ops->rows == OBJECT_SUBJECT ? "versions"
-           : v->scope.shows_diff                                        ? "diff"
-                                                                        : v->ops->name;
+    return object_selected(v, OBJECT_OF_VIEW).kind == &object_topic ? "topic"
+           : v->scope.section != NULL ? v->scope.section->name
+                                      : text_or(v->ops->title, v->ops->name);
 }
 
 char *view_title(const struct view *v, char out[TEXT_MAX])
@@ -235,23 +230,19 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     text_add(out, "%s", v->scope.command != NULL ? TEXT_SAFE(v->scope.command) : name_of(v));
     if (v->scope.topic != NULL) {
-        text_add(out, "%s %s", v->ops->object == OBJECT_PARTITION ? "" : " of",
+        text_add(out, "%s %s", v->ops->object == &object_partition ? "" : " of",
                  TEXT_SAFE(v->scope.topic));
     }
-    if (view_target_has_partition(v->ops, &v->scope)) {
+    if (view_target_has_partition(&v->scope)) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
     const struct view_target *s = &v->scope;
-    const char *const parts[][2] = {{v->ops->object != OBJECT_GROUP ? "of group " : "", s->group},
-                                    {"", v->ops->rows == OBJECT_TOPIC ? s->words[0] : NULL},
-                                    {"", s->change},
+    const char *const parts[][2] = {{v->ops->object != &object_group ? "of group " : "", s->group},
+                                    {"", v->ops->rows == &object_topic ? s->words[0] : NULL},
                                     {"", s->client},
                                     {"in ", s->directory},
-                                    {"", s->transaction},
-                                    {"of ", s->subject},
                                     {"of user ", s->events.user},
-                                    {"for rack ", s->rack},
-                                    {"", s->connector}};
+                                    {text_or(v->ops->name_prefix, ""), s->name}};
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         if (parts[i][1] != NULL) {
             text_add(out, " %s%s", parts[i][0], TEXT_SAFE(parts[i][1]));
@@ -278,12 +269,24 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     return out;
 }
 
+void view_extend_head(const struct view_ops *ops, const struct view *v, struct view_head *h)
+{
+    FOR_EACH_EXTENSION(x, ops, head)
+    {
+        (*x)->head(v, h);
+    }
+}
+
 struct view_head view_head_of(const struct view *v)
 {
     struct view_head h = {0};
-    if (v->ops->head != NULL && (v->model != NULL || v->ops->parts == 0)) {
+    if (v->model == NULL && v->ops->parts != 0) {
+        return h;
+    }
+    if (v->ops->head != NULL) {
         v->ops->head(v, &h);
     }
+    view_extend_head(v->ops, v, &h);
     return h;
 }
 
@@ -409,12 +412,12 @@ enum style view_fault_style(enum model_fault fault)
 
 bool view_opens_rows(const struct view *v)
 {
-    return v->ops->open != NULL || v->ops->opens != 0;
+    return v->ops->open != NULL || v->ops->opens != NULL;
 }
 
 bool view_open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
-    *to = VIEW_TARGET(v->ops->opens);
+    *to = VIEW_TARGET(v->ops->opens != NULL ? view_named(v->ops->opens) : NULL);
     if (v->ops->open != NULL) {
         return v->ops->open(v, row, to);
     }

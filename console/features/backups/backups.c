@@ -1,9 +1,11 @@
 /* The backups view: each topic's exposure, and the progress and result of its restore. */
+#include "console/core/app/output/listing.h"
 #include "console/core/term/column.h"
 #include "console/core/text/causes.h"
 #include "console/core/text/summary_fields.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/facts.h"
+#include "console/features/backups/screens.h"
 
 /* For a topic without a backup, "none" would say that no record is at risk. */
 static void hide_none(UNUSED const struct row *row, struct cell *c)
@@ -72,14 +74,60 @@ static void details(const struct view *v, const struct row *row, struct view_hea
     }
 }
 
+/* A topic has no offsets while it is being restored, which leaves no gap in its state. */
+static void narrow_gaps(const struct model *m, struct gap_scope *scope)
+{
+    FOR_EACH(t, m->topics, m->topic_count) {
+        const struct model_restore *r = backup_find_restore(m, t->name);
+        struct field_value exposure = backup_totals_of(t).exposure_ms;
+        if ((r == NULL || r->is_done) && exposure.number != MODEL_NONE &&
+            !value_is_complete(exposure)) {
+            return;
+        }
+    }
+    scope->parts &= ~(1u << MODEL_OFFSETS);
+    scope->needs = 0;
+}
+
+static int exit_status(const struct view *v)
+{
+    return v->model->parts[MODEL_RESTORES].is_unsupported ? 3 : 0;
+}
+
+const struct object_kind object_backup = {NAME_TOPIC, .base = &object_with_settings};
+
 const struct view_ops view_backups = {
     .name = "backups",
-    .rows = OBJECT_BACKUP,
+    .position = 440,
+    .rows = &object_backup,
     .fields = &backup_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | 1u << MODEL_RESTORES,
     .load = load,
     .head = head,
     .details = details,
-    .opens = VIEW_PARTITION,
+    .opens = "partition",
+    .exit_status = exit_status,
+    LISTING(.needs = NEEDS_PARTITIONS, .narrow_gaps = narrow_gaps),
 };
+
+static void add_exposure(struct view *v)
+{
+    static const struct column exposure_column = {FIELD(backup, "exposure_ms"), 8, 0, TEXT_RIGHT,
+                                                  5};
+    if (ARRAY_ANY(t, v->model->topics, v->model->topic_count,
+                  t->partition_count > 0 && backup_of(t->partitions) != NULL)) {
+        view_insert_columns(v, "size", &exposure_column, 1);
+    }
+}
+
+static bool find_overdue(const struct row *row, char *out)
+{
+    if (out != NULL) {
+        text_add(out, "backup overdue");
+    }
+    return backup_misses_target(backup_totals_of(row->item));
+}
+
+const struct view_extension backups_in_topics = {"topics", 30, .add_columns = add_exposure,
+                                                 .find_problem = find_overdue};

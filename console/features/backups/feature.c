@@ -1,12 +1,16 @@
 #include "console/core/feature.h"
 #include "console/core/poller/restore_api.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/backup_effects.h"
 #include "console/features/backups/backup_list.h"
 #include "console/features/backups/backup_options.h"
 #include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
+#include "console/features/backups/screens.h"
 
 static const struct command_noun nouns[] = {
     {"backup", "restoring topics", .position = 140},
@@ -71,6 +75,28 @@ static const struct action_ops *const actions[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static const struct row_action menu[] = {
+    {KINDS(&object_backup), "restore topics from a backup", "backup restore ", INPUT_CREATE,
+     .needs_barnabas = true, .hint = "restore", .position = 420},
+    {KINDS(&object_backup), "take over the borrowed segments",
+     .line = "backup claim --borrowed {id}"},
+    {KINDS(&object_backup), "purge earlier restore points", "backup purge {id}",
+     .input = INPUT_DELETE, .hint = "purge"},
+    {KINDS(&object_backup), "claim the key prefix", "backup claim", .needs_barnabas = true},
+    {KINDS(&object_backup), "fork to a new key prefix", "backup claim --fork",
+     .needs_barnabas = true},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_backups),
+    .subtabs =
+        SUBTABS({"Cluster", 40, "Backups", &view_backups, .is_available = page_has_barnabas}),
+    .menu = menu,
+    .extensions = VIEW_EXTENSIONS(&backups_in_topics),
+    .bundle = BUNDLE_LISTINGS({"backups.json", "backup describe", true}),
+};
+
 const struct feature feature_backups = {
     .name = "backups",
     .grammar = &grammar,
@@ -79,4 +105,5 @@ const struct feature feature_backups = {
     .polling = &backup_polling,
     .conditions = backup_conditions,
     .consequences = &backup_effects,
+    .screens = &screens,
 };

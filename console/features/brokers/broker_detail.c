@@ -3,10 +3,11 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/term/panel.h"
+#include "console/core/views/pane.h"
 
 enum { LABEL_CELLS = 10, VALUE_CELLS = 12, STATISTICS_LINES = 4, KAFKA_LINES = 2 };
 
-int broker_detail_rows(const struct model_broker *b, bool boxed)
+static int count_rows(const struct model_broker *b, bool boxed)
 {
     const struct broker_status *s = broker_status_of(b);
     return (s->read_ms == 0 ? KAFKA_LINES : STATISTICS_LINES + (s->restart_count > 0)) + 1 + boxed;
@@ -60,8 +61,8 @@ static void draw_statistics(const struct broker_status *status, struct screen *s
     }
 }
 
-void broker_detail_draw(const struct model *m, const struct model_broker *b, struct screen *s,
-                        struct area area, bool boxed)
+static void draw_panel(const struct model *m, const struct model_broker *b, struct screen *s,
+                       struct area area, bool boxed)
 {
     const struct broker_status *status = broker_status_of(b);
     bool is_stale = model_is_stale(m, status->read_ms);
@@ -101,4 +102,19 @@ void broker_detail_draw(const struct model *m, const struct model_broker *b, str
              !model_broker_responds(m, b->id) ? "The broker is not responding."
              : b->reports_statistics          ? "They require Describe on the cluster."
                                               : "Kafka's standard APIs do not report them.");
+}
+
+int broker_detail_pane(const struct view *v, const struct row *row, struct screen *s,
+                       struct area body)
+{
+    if (row == NULL) {
+        return 0;
+    }
+    const struct model_broker *b = row->item;
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int rows = pane_spare_rows(v, body);
+    if (rows > 0) {
+        draw_panel(v->model, b, s, pane_fitted_rows(body, rows, count_rows(b, boxed)), boxed);
+    }
+    return rows;
 }

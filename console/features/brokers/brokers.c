@@ -1,3 +1,4 @@
+#include "console/core/app/output/listing.h"
 #include "console/core/health/health.h"
 #include "console/core/prediction/outage.h"
 #include "console/core/snapshot/broker_status.h"
@@ -6,7 +7,10 @@
 #include "console/core/snapshot/planned_outages.h"
 #include "console/core/term/column.h"
 #include "console/core/text/summary_fields.h"
+#include "console/core/views/object_summary.h"
 #include "console/core/views/view.h"
+#include "console/features/brokers/broker_detail.h"
+#include "console/features/brokers/screens.h"
 
 static void address_value(const struct row *row, struct cell *c)
 {
@@ -192,14 +196,17 @@ static bool open_page(UNUSED const struct view *v, const struct row *row, struct
 {
     const struct model_broker *b = row->item;
     /* Of a broker that is down, the replicas matter. */
-    *to = (struct view_target){VIEW_PARTITIONS, .broker = b->id, .is_leader_only = b->leaders > 0};
+    *to = (struct view_target){view_named("partitions"), .broker = b->id,
+                               .is_leader_only = b->leaders > 0};
     return true;
 }
 
 const struct view_ops view_brokers = {
     .name = "brokers",
-    .rows = OBJECT_BROKER,
-    .pane = PANE_BROKER,
+    .position = 20,
+    .is_kept = true,
+    .rows = &object_broker,
+    .pane = broker_detail_pane,
     .fields = &broker_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM,
@@ -208,4 +215,27 @@ const struct view_ops view_brokers = {
     .rank = rank_row,
     .cause_kind = CAUSE_BROKER,
     .open = open_page,
+    LISTING(.needs = NEEDS_LIVE_BROKERS, .polls_restart_safety = true),
 };
+
+void brokers_summarize(const struct view *v, struct object_summary *out)
+{
+    static const struct summary_fact facts[] = {
+        {"", "out_of_sync", " out of sync"},  {"", "bytes_in_per_second", " in"},
+        {"", "bytes_out_per_second", " out"}, {"", "disk_usable_bytes", " free"},
+        {"uptime ", "uptime_ms", ""},         {0}};
+    const struct model_broker *b = model_find_broker(v->model, v->scope.broker);
+    text_add(out->name, "Broker %d", (int)v->scope.broker);
+    if (b == NULL) { /* A controller has events too. */
+        return;
+    }
+    if (b->host != NULL) {
+        text_add(out->name, " at %s:%d", b->host, (int)b->port);
+    }
+    text_add(out->facts, "leads %s of its %s partition%s", TEXT_COUNT(b->leaders),
+             TEXT_COUNT(b->replicas), text_plural(b->replicas));
+    cell_sparkline(&out->trend, &b->recent_rates, 0);
+    out->trend_label = "writes";
+    object_summary_add_row(&view_brokers, v->model, &(struct row){.item = b, .owner = v->model},
+                           facts, out);
+}

@@ -1,8 +1,10 @@
 /* The replicas in one log directory, with the progress of those that are moving in or out. */
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/term/column.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
+#include "console/features/brokers/screens.h"
 
 enum { METER_CELLS = 10 };
 
@@ -68,10 +70,16 @@ static void head(const struct view *v, struct view_head *h)
 
 DEFINE_ROW_TEST(is_moving, void, locate(row).future != NULL)
 
+static void poll_contents(struct view_poll *p)
+{
+    p->scope->dir_contents[p->scope->dir_contents_count++] = p->target->broker;
+}
+
 const struct view_ops view_dir_replicas = {
     .name = "replicas",
-    .rows = OBJECT_REPLICA,
-    .object = OBJECT_DIRECTORY,
+    .position = 280,
+    .rows = &object_replica,
+    .object = &object_directory,
     .fields = &dir_replica_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
@@ -79,4 +87,5 @@ const struct view_ops view_dir_replicas = {
     .load = load,
     .head = head,
     .has_problem = is_moving,
+    LISTING(.needs = NEEDS_ALL_BROKERS, .poll = poll_contents),
 };

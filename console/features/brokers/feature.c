@@ -1,7 +1,11 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/brokers/kinds.h"
+#include "console/features/brokers/screens.h"
 
 static const struct command_noun nouns[] = {
     {"broker", "maintenance and disks", .position = 40},
@@ -51,8 +55,52 @@ static const struct action_ops *const actions[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static const char *require_stopped(const struct object *o)
+{
+    return model_broker_is_alive(o->view->model, (int32_t)o->number) ? "the broker is running"
+                                                                     : NULL;
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_broker), "evacuate: move its leaders off it", "broker evacuate {id}",
+     INPUT_PICK_LEADER, .hint = "evacuate", .position = 40},
+    {KINDS(&object_broker), "return its leaders", .line = "broker return-leaders {id}"},
+
+    {KINDS(&object_directory), "move all replicas out", "broker drain {number} --dir {name}",
+     .input = INPUT_MOVE, .position = 660},
+    {KINDS(&object_directory), "cordon: place no new replicas here",
+     .line = "broker cordon {number} {name}"},
+    {KINDS(&object_directory), "uncordon", .line = "broker uncordon {number} {name}"},
+
+    {KINDS(&object_broker), "begin maintenance", "broker evacuate --mark-only {id}",
+     .needs_barnabas = true, .position = 830},
+    {KINDS(&object_broker), "end maintenance", "broker return-leaders --mark-only {id}",
+     .needs_barnabas = true},
+    {KINDS(&object_broker), "drain: move all replicas off it", .line = "broker drain {id}"},
+    {KINDS(&object_broker), "fill: move replicas to it", .line = "broker fill {id}"},
+    {KINDS(&object_broker), "unregister", "broker unregister {id}", .input = INPUT_DELETE,
+     .find_obstacle = require_stopped, .hint = "unregister"},
+
+    {KINDS(&object_cluster), "list the links between nodes", "cluster describe --links",
+     .needs_barnabas = true, .position = 990},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_brokers, &view_log_dirs, &view_dir_replicas, &view_links),
+    .tabs = TABS(
+        {"Brokers", INPUT_VIEW_2, &view_brokers, &object_broker, .summarize = brokers_summarize}),
+    .subtabs = SUBTABS({"Brokers", 30, "Disks", .view = &view_log_dirs},
+                       {"Cluster", 50, "Disks", .view = &view_log_dirs}),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"links.json", "cluster describe --links", true},
+                              {"brokers.json", "broker list", false},
+                              {"log-dirs.json", "broker list --dirs", false}),
+};
+
 const struct feature feature_brokers = {
     .name = "brokers",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

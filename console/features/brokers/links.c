@@ -1,9 +1,11 @@
 /* The links view: a matrix of the links between the nodes, above a table with the broken links
  * first. A matrix that does not fit shows the page that has the selected link. */
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/term/panel.h"
 #include "console/core/views/view.h"
+#include "console/features/brokers/screens.h"
 
 enum { LABEL_CELLS = 8, LINK_CELLS = 9, DETAIL_ROWS = 3 };
 
@@ -159,7 +161,8 @@ static void draw(struct view *v, struct screen *s, struct area area)
 
 const struct view_ops view_links = {
     .name = "links",
-    .tab = VIEW_BROKERS,
+    .position = 410,
+    .tab = "brokers",
     .fields = &link_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM | 1u << MODEL_LINKS,
@@ -168,4 +171,6 @@ const struct view_ops view_links = {
     .has_problem = has_problem,
     .cause_kind = CAUSE_LINK,
     .draw = draw,
+    /* Follower lag reveals a slow link. */
+    LISTING(.shell_parts = 1u << MODEL_OFFSETS),
 };

@@ -1,12 +1,14 @@
 /* The log-dirs view: size, free space, scrub progress, damage and state of each broker's log
  * directories. */
 
+#include "console/core/app/output/listing.h"
 #include "console/core/health/health.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/term/column.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
+#include "console/features/brokers/screens.h"
 
 enum { BAR_CELLS = 10 };
 
@@ -216,14 +218,17 @@ DEFINE_RANK(rank_row, void, has_problem(row), MODEL_NONE)
 
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
-    .rows = OBJECT_DIRECTORY,
+    .position = 170,
+    .is_kept = true,
+    .rows = &object_directory,
     .fields = &dir_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,
     .details = details,
-    .opens = VIEW_DIR_REPLICAS,
+    .opens = "replicas",
     .has_problem = has_problem,
     .rank = rank_row,
+    LISTING(.needs = NEEDS_ALL_BROKERS),
 };

@@ -5,39 +5,15 @@
 #include "common/wire/statistics.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/topics.h"
+#include "console/core/app/output/poll_once.h"
 #include "console/core/app/output/print_view_once.h"
+#include "console/core/feature.h"
 #include "console/core/poller/session.h"
 #include "console/core/text/secret_text.h"
 #include "console/core/text/secret_text.h"
+#include "console/core/views/screens.h"
 
-enum { INCOMPLETE = 3, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
-
-/* No command here may print records or tokens. */
-static const struct listing {
-    const char *file;
-    const char *command;
-    bool needs_barnabas;
-} listings[] = {
-    {"check.json", "cluster check", false},
-    {"events.json", "cluster describe --events --from 30d", true},
-    {"links.json", "cluster describe --links", true},
-    {"quorum.json", "quorum describe", false},
-    {"brokers.json", "broker list", false},
-    {"log-dirs.json", "broker list --dirs", false},
-    {"features.json", "cluster describe --features", false},
-    {"certificates.json", "cluster describe --certificates", false},
-    {"export.yaml", "cluster export", false},
-    {"partitions.json", "partition list", false},
-    {"reassignments.json", "partition list --reassignments", false},
-    {"groups.json", "group list", false},
-    {"transactions.json", "transaction list", false},
-    {"clients.json", "client list", true},
-    {"client-failures.json", "client list --failures", true},
-    {"damage.json", "partition list --damage", true},
-    {"healing.json", "healing describe", true},
-    {"set-aside.json", "set-aside list", true},
-    {"backups.json", "backup describe", true},
-};
+enum { INCOMPLETE = 3, MAX_LISTINGS = 64, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
 
 static int print_listing(const struct bundle_part *part, const struct options *o)
 {
@@ -150,6 +126,22 @@ static bool read_voters(const struct options *o, struct cluster_target node,
     return result->error == ERR_NONE || report_failure(result) != BUNDLE_UNSUPPORTED;
 }
 
+/* Returns the number of the features' listings. */
+static int add_listings(struct bundle_part parts[MAX_LISTINGS], bool has_barnabas)
+{
+    int count = 0;
+    FEATURES_EACH(screens, screens) {
+        for (const struct bundle_listing *l = screens->bundle; l != NULL && l->file != NULL; l++) {
+            ASSERT(count < MAX_LISTINGS);
+            parts[count++] = (struct bundle_part){
+                .file = l->file,
+                .command = l->command,
+                .print = has_barnabas || !l->needs_barnabas ? print_listing : print_unsupported};
+        }
+    }
+    return count;
+}
+
 static void add_node(struct bundle_part *parts, int *count, struct cluster_target node,
                      struct arena *arena)
 {
@@ -188,15 +180,9 @@ const struct bundle_part *bundle_parts_list(const struct options *o, struct aren
             add_voter(&voters, voter->node);
         }
     }
-    size_t capacity = ARRAY_LENGTH(listings) + 2 * (size_t)(m->broker_count + voters.count);
+    size_t capacity = MAX_LISTINGS + 2 * (size_t)(m->broker_count + voters.count);
     struct bundle_part *parts = arena_array(arena, capacity, sizeof *parts);
-    *count = 0;
-    FOR_EACH(listing, listings, ARRAY_LENGTH(listings)) {
-        parts[(*count)++] = (struct bundle_part){
-            .file = listing->file,
-            .command = listing->command,
-            .print = has_barnabas || !listing->needs_barnabas ? print_listing : print_unsupported};
-    }
+    *count = add_listings(parts, has_barnabas);
     /* Only Barnabas relays to a voter whose broker is fenced. */
     FOR_EACH_ITEM(id, voters) {
         if (has_barnabas || model_find_broker(m, *id) == NULL) {

@@ -2,17 +2,14 @@
 #include "console/core/app/action_runner.h"
 #include "console/core/app/commands.h"
 #include "console/core/app/output/csv_output.h"
+#include "console/core/app/output/json_output.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/change_journal/change_list.h"
 #include "console/features/changes/commands.h"
+#include "console/features/changes/screens.h"
 #include "console/features/restart/commands.h"
-
-void change_commands_print_json(const struct view *v, FILE *to)
-{
-    json_text_print_new(change_list_json(v->changes, v->ops->object == OBJECT_CHANGE), to);
-}
 
 static void print_list(const struct change_list *h)
 {
@@ -34,9 +31,9 @@ static void print_list(const struct change_list *h)
 /* Prints one change, or the list if `id` is NULL. */
 static int print_changes(const struct options *o, const char *id)
 {
-    struct view *v = view_new(&VIEW_TARGET(id == NULL ? VIEW_CHANGES : VIEW_CHANGE, .change = id));
-    view_read_changes(v);
-    bool complete = v->changes->error.text[0] == '\0';
+    struct view *v = view_new(&VIEW_TARGET(id == NULL ? &view_changes : &view_change, .name = id));
+    const struct change_list *list = changes_read(v);
+    bool complete = list->error.text[0] == '\0';
     bool has_options = list_options_are_given(o);
     if (has_options && !list_options_apply(o, &v->table)) {
         view_free(v);
@@ -45,16 +42,16 @@ static int print_changes(const struct options *o, const char *id)
     if (has_options && o->format == FORMAT_JSON) {
         json_text_print_new(json_of_view(v), stdout);
     } else if (o->format == FORMAT_JSON) {
-        change_commands_print_json(v, stdout);
+        json_text_print_new(json_of_whole_view(v), stdout);
     } else if (id == NULL && !has_options) {
-        print_list(v->changes);
+        print_list(list);
     } else {
         print_view_table(v, stdout);
     }
     if (!complete) {
-        PRINT_ERROR("%s", TEXT_SAFE(v->changes->error.text));
-    } else if (v->changes->older_count > 0) {
-        PRINT_ERROR("%d older entries are not listed", v->changes->older_count);
+        PRINT_ERROR("%s", TEXT_SAFE(list->error.text));
+    } else if (list->older_count > 0) {
+        PRINT_ERROR("%d older entries are not listed", list->older_count);
     }
     view_free(v);
     return fflush(stdout) != 0 ? RUN_ACTION_UNKNOWN

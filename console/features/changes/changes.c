@@ -1,10 +1,57 @@
 /* The past changes of this cluster that the change journal holds, and the objects of one change. */
 
 #include "console/base/time_format.h"
+#include "console/core/app/interactive/screen_tasks.h"
+#include "console/core/app/output/listing.h"
+#include "console/core/change_journal/change_journal.h"
 #include "console/core/change_journal/change_list.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/term/column.h"
+#include "console/core/ui/commands.h"
+#include "console/core/ui/ui_internal.h"
 #include "console/core/views/view.h"
+#include "console/features/changes/screens.h"
+
+const struct object_kind object_change = {NAME_OWN, .placeholder = "ID|last"};
+
+/* Returns NULL until changes_read() has run. */
+static const struct change_list *list_of(const struct view *v)
+{
+    return v->state;
+}
+
+const struct change_list *changes_read(struct view *v)
+{
+    const char *cluster_id = v->model == NULL ? NULL : v->model->cluster_id;
+    table_release_rows(&v->table);
+    v->state = v->state != NULL ? v->state : mem_zalloc(sizeof(struct change_list));
+    change_list_update(v->state, cluster_id, v->scope.name);
+    view_reload(v);
+    return v->state;
+}
+
+static void free_list(struct view *v)
+{
+    if (v->state != NULL) {
+        change_list_free(v->state);
+    }
+    mem_free(v->state);
+}
+
+static void read_shown_changes(UNUSED void *state, struct task_host *host)
+{
+    struct view *v = ui_view(host->ui);
+    if (v->ops == &view_changes || v->ops == &view_change) {
+        changes_read(v);
+    }
+}
+
+const struct screen_task changes_task = {.update = read_shown_changes};
+
+static struct json_t *changes_json(const struct view *v)
+{
+    return change_list_json(list_of(v), v->ops == &view_change);
+}
 
 static bool is_incomplete(const struct change *c)
 {
@@ -44,8 +91,8 @@ static const struct column list_columns[] = {
 
 static void load_list(struct view *v)
 {
-    for (int i = 0; v->changes != NULL && i < v->changes->count; i++) {
-        const struct change *c = &v->changes->changes[i];
+    for (int i = 0; list_of(v) != NULL && i < list_of(v)->count; i++) {
+        const struct change *c = &list_of(v)->changes[i];
         if (c->listed) {
             table_add(&v->table, (struct row){{c->entry->id, 0}, c, c->entry});
         }
@@ -56,10 +103,10 @@ DEFINE_ROW_TEST(has_problem, void, is_incomplete(it))
 
 static void list_head(const struct view *v, struct view_head *h)
 {
-    if (v->changes != NULL && v->changes->error.text[0] != '\0') {
-        view_head_text(h, STYLE_WARNING, v->changes->error.text);
-    } else if (v->changes != NULL) {
-        int older = v->changes->older_count;
+    if (list_of(v) != NULL && list_of(v)->error.text[0] != '\0') {
+        view_head_text(h, STYLE_WARNING, list_of(v)->error.text);
+    } else if (list_of(v) != NULL) {
+        int older = list_of(v)->older_count;
         HEAD_LINE(h, STYLE_DIM, "Changes made by this user on this machine, newest first.%s",
                   older > 0 ? TEXT_FORMAT(" %d older entries are not listed.", older) : "");
     }
@@ -67,13 +114,15 @@ static void list_head(const struct view *v, struct view_head *h)
 
 const struct view_ops view_changes = {
     .name = "changes",
-    .rows = OBJECT_CHANGE,
+    .position = 340,
+    .rows = &object_change,
     VIEW_COLUMNS(list_columns),
-    .source = SOURCE_CHANGES,
+    .destroy = free_list,
     .load = load_list,
     .has_problem = has_problem,
-    .opens = VIEW_CHANGE,
+    .opens = "change",
     .head = list_head,
+    LISTING(.json = changes_json),
 };
 
 /* A row of the details has a planned change as its `item`, or else an omission as its `owner`. */
@@ -150,10 +199,10 @@ static const struct column detail_columns[] = {
 
 static void load_details(struct view *v)
 {
-    if (v->changes == NULL || v->changes->count == 0) {
+    if (list_of(v) == NULL || list_of(v)->count == 0) {
         return;
     }
-    const struct change_entry *r = v->changes->changes[0].entry;
+    const struct change_entry *r = list_of(v)->changes[0].entry;
     for (int i = 0; i < r->omission_count; i++) {
         table_add(&v->table,
                   (struct row){{r->omissions[i].name, r->row_count + i}, NULL, &r->omissions[i]});
@@ -167,11 +216,11 @@ DEFINE_ROW_TEST(is_not_applied, struct action_row, it == NULL || it->state == AC
 
 static void details_head(const struct view *v, struct view_head *h)
 {
-    if (v->changes == NULL || v->changes->count == 0) {
+    if (list_of(v) == NULL || list_of(v)->count == 0) {
         list_head(v, h);
         return;
     }
-    const struct change *c = &v->changes->changes[0];
+    const struct change *c = &list_of(v)->changes[0];
     const struct change_entry *r = c->entry;
     const char *obstacle = change_undo_obstacle(c);
     HEAD_LINE(h, STYLE_TITLE, "%s", r->title);
@@ -190,11 +239,33 @@ static void details_head(const struct view *v, struct view_head *h)
 
 const struct view_ops view_change = {
     .name = "change",
-    .object = OBJECT_CHANGE,
-    .tab = VIEW_CHANGES,
+    .position = 350,
+    .object = &object_change,
+    .tab = "changes",
     VIEW_COLUMNS(detail_columns),
-    .source = SOURCE_CHANGES,
+    .destroy = free_list,
     .load = load_details,
     .has_problem = is_not_applied,
     .head = details_head,
+    LISTING(.json = changes_json, .csv_lists = {"changes", "left_out"}),
 };
+
+void changes_open_list(struct ui *ui, UNUSED const struct command_call *call)
+{
+    view_stack_open(ui, &view_changes);
+}
+
+void changes_open_one(struct ui *ui, const struct command_call *call)
+{
+    struct change_entry *entry = NULL;
+    struct err_text why;
+    const char *id = call->count > 0
+                         ? call->words[0]
+                         : text_or(object_find(ui_view(ui), &object_change).name, "last");
+    if (change_journal_load(ui->journal, id, &entry, &why) != ERR_NONE) {
+        UI_WARN(ui, "%s", why.text);
+        return;
+    }
+    view_stack_push(ui, &VIEW_TARGET(&view_change, .name = entry->id));
+    change_entry_free(entry);
+}

@@ -10,5 +10,3 @@ struct view;
 int change_commands_list(const struct options *o);
 int change_commands_describe(const struct options *o);
 int change_commands_forget(const struct options *o);
-/* Prints the changes that view_read_changes() has read. */
-void change_commands_print_json(const struct view *v, FILE *to);

@@ -1,9 +1,13 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/changes/commands.h"
 #include "console/features/changes/kinds.h"
+#include "console/features/changes/screens.h"
 #include "console/features/restart/commands.h"
 
 static const struct command_noun nouns[] = {
@@ -13,11 +17,11 @@ static const struct command_noun nouns[] = {
 
 static const struct command commands[] = {
     {"change list", "", "list the cluster changes made from this machine, newest first",
-     .run = change_commands_list, .prompt = action_dialog_list_changes,
-     .prompt_view = &view_changes, .access = COMMAND_LOCAL},
+     .run = change_commands_list, .prompt = changes_open_list, .prompt_view = &view_changes,
+     .access = COMMAND_LOCAL},
     {"change describe", "ID|last", "show the objects of a change, with their old and new values",
-     .run = change_commands_describe, .prompt = action_dialog_describe_change,
-     .prompt_view = &view_change, .access = COMMAND_LOCAL, .example = "last"},
+     .run = change_commands_describe, .prompt = changes_open_one, .prompt_view = &view_change,
+     .access = COMMAND_LOCAL, .example = "last"},
     {"change undo", "ID|last",
      "undo a change; exits with 1 if an object has changed again or cannot be restored",
      .action = &action_undo, .options = "save-plan", .example = "last"},
@@ -39,7 +43,25 @@ static const struct command_alias aliases[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static const struct row_action menu[] = {
+    {KINDS(&object_change), "undo this change", "change undo {id}", .input = INPUT_UNDO,
+     .position = 1470},
+    {KINDS(&object_change), "continue it", .line = "change continue {id}"},
+    {KINDS(&object_change), "forget that it was interrupted", .line = "change forget {id} "},
+    {KINDS(&object_screen), "undo the last change", "change undo last", .input = INPUT_UNDO},
+    {KINDS(&object_screen), "list past changes", .line = "change list", .is_general = true},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_changes, &view_change),
+    .subtabs = SUBTABS({"Cluster", 80, "Changes", .view = &view_changes}),
+    .menu = menu,
+    .task = &changes_task,
+};
+
 const struct feature feature_changes = {
     .name = "changes",
     .grammar = &grammar,
+    .screens = &screens,
 };

@@ -1,9 +1,11 @@
 /* The failures view: what clients have failed to do in the last ten minutes, by broker. */
+#include "console/core/app/output/listing.h"
 #include "console/core/health/client_failures.h"
 #include "console/core/health/health_conditions.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
+#include "console/features/clients/screens.h"
 
 DEFINE_STYLE(style_state, struct model_client_failure,
              client_failure_reason(it) != MODEL_REASON_NONE ? STYLE_NOTICE : STYLE_DIM)
@@ -64,7 +66,8 @@ static void details(UNUSED const struct view *v, const struct row *row, struct v
 
 const struct view_ops view_client_failures = {
     .name = "failures",
-    .tab = VIEW_CLIENTS,
+    .position = 310,
+    .tab = "clients",
     .fields = &client_failure_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
@@ -73,4 +76,5 @@ const struct view_ops view_client_failures = {
     .head = head,
     .details = details,
     .detail_rows = 5,
+    LISTING(.needs = NEEDS_LIVE_BROKERS),
 };

@@ -1,10 +1,15 @@
 /* The list of clients, the busiest first, and one client's traffic by topic and partition. */
+#include "console/base/json_strings.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/health/client_failures.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/term/column.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/view.h"
+#include "console/features/clients/screens.h"
 
 static int64_t rate_of(const struct row *row, enum client_measure measure)
 {
@@ -202,19 +207,43 @@ DEFINE_RANK(rank_row, struct model_client,
             client_load(&it->rates) > 0 ? client_load(&it->rates)
                                         : rate_of(row, CLIENT_RECORDS_OUT))
 
+json_t *clients_json(const struct view *v)
+{
+    const struct model *m = v->model;
+    const struct view_target *target = &v->scope;
+    LOCAL_ARENA(arena);
+    char gap[TEXT_MAX] = "";
+    const struct model_clients *all = clients_or_members(&arena, m);
+    json_t *list = json_array();
+    FOR_EACH(c, all->items, all->count) {
+        if ((target->client == NULL || strcmp(target->client, c->key) == 0) &&
+            (target->topic == NULL ||
+             client_find_partition(c, target->topic, target->partition) != NULL)) {
+            json_array_append_new(list, json_of_struct(&client_fields, m, all, c));
+        }
+    }
+    return json_pack("{so so so}", "clients", list, "omitted_per_second",
+                     json_of_struct(&rate_fields, m, all, &all->omitted), "incomplete",
+                     json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
+}
+
 const struct view_ops view_clients = {
     .name = "clients",
-    .rows = OBJECT_CLIENT,
-    .pane = PANE_OPENED_VIEW,
+    .position = 90,
+    .is_kept = true,
+    .rows = &object_client,
+    .pane = pane_opened_view,
     .columns = list_columns,
     .column_count = LIST_COLUMNS,
     .parts = PARTS,
     .load = load_list,
     .has_problem = has_problem,
     .rank = rank_row,
-    .opens = VIEW_CLIENT,
+    .opens = "client",
     .head = list_header,
     .quota = list_quota,
+    LISTING(.needs = NEEDS_LIVE_BROKERS | NEEDS_GROUPS | NEEDS_CLIENTS, .json = clients_json,
+            .csv_fields = &client_fields, .csv_lists = {"clients"}),
 };
 
 /* The partition numbers of a topic's total, and of the traffic that no row lists. */
@@ -397,7 +426,7 @@ static void detail_header(const struct view *v, struct view_head *h)
 static bool open_partition(const struct view *v, const struct row *row, struct view_target *to)
 {
     (void)v;
-    to->id = VIEW_PARTITION;
+    to->ops = view_named("partition");
     to->topic = row->id.name;
     to->partition = (int32_t)row->id.number;
     return row->id.number != UNLISTED;
@@ -410,11 +439,13 @@ static struct view_quota detail_quota(const struct view *v, UNUSED const struct 
 
 const struct view_ops view_client = {
     .name = "client",
-    .object = OBJECT_CLIENT,
+    .position = 300,
+    .object = &object_client,
     VIEW_COLUMNS(detail_columns),
     .parts = PARTS,
     .load = load_detail,
     .open = open_partition,
     .head = detail_header,
     .quota = detail_quota,
+    LISTING(.json = clients_json, .csv_fields = &client_fields, .csv_lists = {"clients"}),
 };

@@ -1,6 +1,10 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
+#include "console/features/clients/screens.h"
 
 static const struct command_noun nouns[] = {
     {"client", "traffic and failures", .position = 60},
@@ -25,7 +29,42 @@ static const struct command_alias aliases[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static const char *require_quota_entity(const struct object *o)
+{
+    const struct model_client *c = o->view->ops->quota(o->view, o->row).client;
+    return c == NULL                ? "the client is unknown"
+           : c->kind == CLIENT_NODE ? "quotas do not apply to brokers; use :cluster throttle"
+           : c->is_truncated        ? "the user or the client id is too long"
+           : c->user == NULL && c->client_id[0] == '\0' ? "it has no client id and no known user"
+                                                        : NULL;
+}
+
+static const char *format_client_quota(struct arena *arena, const struct object *o)
+{
+    struct view_quota q = o->view->ops->quota(o->view, o->row);
+    return client_quota_command(arena, q.client->user, q.client->client_id, q.measure) +
+           strlen("barnabas ");
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_client), "set a quota", "quota alter {id} ", INPUT_EDIT,
+     .format = format_client_quota, .find_obstacle = require_quota_entity, .hint = "quota",
+     .position = 610},
+    {KINDS(&object_client), "list the failures of clients", "client list --failures",
+     .needs_barnabas = true},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_clients, &view_client, &view_client_failures),
+    .tabs = TABS({"Clients", INPUT_VIEW_8, .view = &view_clients}),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"clients.json", "client list", true},
+                              {"client-failures.json", "client list --failures", true}),
+};
+
 const struct feature feature_clients = {
     .name = "clients",
     .grammar = &grammar,
+    .screens = &screens,
 };

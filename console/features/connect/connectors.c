@@ -1,11 +1,62 @@
 /* The views of Kafka Connect: the connectors, one connector, its offsets, and the plug-ins. */
 #include "common/base/utf8.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
+#include "console/core/poller/services.h"
 #include "console/core/term/column.h"
+#include "console/core/text/secret_text.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/pane.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/connect/facts.h"
+#include "console/features/connect/screens.h"
 
 enum { SINK_LAG_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
-#define CONNECT_VIEW(other) .parts = 1u << MODEL_CONNECT | (other), .rows_from = MODEL_CONNECT
+#define CONNECT_VIEW(other)                                                                        \
+    .parts = 1u << MODEL_CONNECT | (other), .rows_from = MODEL_CONNECT, .exists = exists
+
+const struct object_kind object_connector = {NAME_OWN, .placeholder = "CONNECTOR"};
+
+/* A value of a connector that a row shows, and the verb of the command that sets it. */
+struct assignment {
+    const char *verb;
+    const char *name;
+    const char *value;
+};
+
+static bool exists(const struct view_target *t, const struct model *m, struct err_text *text)
+{
+    if (m->is_recorded &&
+        (t->ops == &view_connector_offsets || t->ops == &view_connector_plugins)) {
+        return ERR_FAIL(text, false, "recordings omit the offsets and plug-ins of Kafka Connect");
+    }
+    return t->name == NULL || connector_find(m, t->name) != NULL ||
+           ERR_FAIL(text, false, "connector %.255s: %s", t->name,
+                    m->parts[MODEL_CONNECT].read_ms != 0 ? "not found"
+                                                         : "the connectors could not be listed");
+}
+
+static void poll_view(struct view_poll *p)
+{
+    const struct view_target *t = p->target;
+    struct poll_scope *scope = p->scope;
+    struct err_text why;
+    scope->service_subject = t->name == NULL ? NULL : mem_strdup(t->name);
+    scope->service_detail = t->ops == &view_connector           ? CONNECT_CONFIG
+                            : t->ops == &view_connector_offsets ? CONNECT_OFFSETS
+                            : t->ops == &view_connector_plugins ? CONNECT_PLUGINS
+                                                                : SERVICE_TOPICS;
+    if (p->shell != NULL && p->connection != NULL) {
+        scope->services = p->connection->settings;
+        if (!services_are_configured(scope->services, t->name, &why)) {
+            p->error = why;
+        }
+    }
+}
+
+#define CONNECT_LISTING(...) LISTING(.works_without_brokers = true, .poll = poll_view, __VA_ARGS__)
 
 static enum style style_of(enum connect_state state)
 {
@@ -58,15 +109,18 @@ DEFINE_RANK(rank_row, void, has_problem(row), MODEL_NONE)
 
 const struct view_ops view_connectors = {
     .name = "connectors",
-    .rows = OBJECT_CONNECTOR,
-    .pane = PANE_OPENED_VIEW,
+    .position = 150,
+    .is_kept = true,
+    .rows = &object_connector,
+    .pane = pane_opened_view,
     .fields = &connector_fields,
     VIEW_COLUMNS(columns),
     CONNECT_VIEW(SINK_LAG_PARTS),
     .load = load,
     .has_problem = has_problem,
     .rank = rank_row,
-    .opens = VIEW_CONNECTOR,
+    .opens = "connector",
+    CONNECT_LISTING(.needs = NEEDS_GROUPS),
 };
 
 struct line {
@@ -111,7 +165,7 @@ static void add_status(struct view *v, const char *name, const struct connect_st
 
 static void load_connector(struct view *v)
 {
-    const struct model_connector *c = connector_find(v->model, v->scope.connector);
+    const struct model_connector *c = connector_find(v->model, v->scope.name);
     if (c == NULL) {
         return;
     }
@@ -157,7 +211,7 @@ static void head(const struct view *v, struct view_head *out)
     const struct model_connect *all = connect_of(v->model);
     if (v->model->is_recorded) {
         view_head_text(out, STYLE_DIM, "recordings omit configs, offsets and plug-ins");
-    } else if (v->id == VIEW_CONNECTOR_OFFSETS &&
+    } else if (v->ops == &view_connector_offsets &&
                ARRAY_ANY(o, all->offsets, v->table.row_count, o->offset == NULL)) {
         view_head_text(out, STYLE_WARNING,
                        "the REST API cannot read or change the offsets that are shown as unknown");
@@ -166,33 +220,40 @@ static void head(const struct view *v, struct view_head *out)
 
 static bool open_offsets(const struct view *v, UNUSED const struct row *row, struct view_target *to)
 {
-    *to = VIEW_TARGET(VIEW_CONNECTOR_OFFSETS, .connector = v->scope.connector);
+    *to = VIEW_TARGET(&view_connector_offsets, .name = v->scope.name);
     return true;
 }
 
-static void find_setting(const struct view *v, const struct row *row, struct view_assignment *out)
+static void find_setting(const struct view *v, const struct row *row, struct assignment *out)
 {
-    const struct model_connector *c = connector_find(v->model, v->scope.connector);
+    const struct model_connector *c = connector_find(v->model, v->scope.name);
     const struct line *line = row->item;
     ASSERT(c != NULL);
     FOR_EACH(s, c->config, c->config_count) {
         if (starts_with(line->text, TEXT_FORMAT("%s=", s->name))) {
-            *out = (struct view_assignment){"alter", s->name, s->value};
+            *out = (struct assignment){"alter", s->name, s->value};
         }
     }
 }
 
+static struct json_t *connector_json(const struct view *v)
+{
+    return json_of_struct(&connector_fields, v->model, v->model,
+                          connector_find(v->model, v->scope.name));
+}
+
 const struct view_ops view_connector = {
     .name = "connector",
-    .object = OBJECT_CONNECTOR,
-    .tab = VIEW_CONNECTORS,
-    .pane = PANE_FULL_VALUE,
+    .position = 370,
+    .object = &object_connector,
+    .tab = "connectors",
+    .pane = pane_full_value,
     VIEW_COLUMNS(line_columns),
     CONNECT_VIEW(SINK_LAG_PARTS),
     .load = load_connector,
-    .find_assignment = find_setting,
     .head = head,
     .open = open_offsets,
+    CONNECT_LISTING(.json = connector_json, .csv_fields = &connector_fields),
 };
 
 static const struct column offset_columns[] = {
@@ -203,30 +264,29 @@ static const struct column offset_columns[] = {
 static void load_offsets(struct view *v)
 {
     const struct model_connect *all = connect_of(v->model);
-    FOR_EACH(o, all->offsets,
-             str_equal(all->offsets_of, v->scope.connector) ? all->offset_count : 0) {
+    FOR_EACH(o, all->offsets, str_equal(all->offsets_of, v->scope.name) ? all->offset_count : 0) {
         table_add(&v->table, (struct row){{o->partition, 0}, o, v->model});
     }
 }
 
-static void find_offset(UNUSED const struct view *v, const struct row *row,
-                        struct view_assignment *out)
+static void find_offset(const struct row *row, struct assignment *out)
 {
     const struct connect_offset *o = row->item;
-    *out = (struct view_assignment){"reset", o->partition, o->offset};
+    *out = (struct assignment){"reset", o->partition, o->offset};
 }
 
 const struct view_ops view_connector_offsets = {
     .name = "connector-offsets",
-    .object = OBJECT_CONNECTOR,
-    .tab = VIEW_CONNECTORS,
-    .pane = PANE_FULL_VALUE,
+    .position = 380,
+    .object = &object_connector,
+    .tab = "connectors",
+    .pane = pane_full_value,
     .fields = &connect_offset_fields,
     VIEW_COLUMNS(offset_columns),
     CONNECT_VIEW(0),
     .load = load_offsets,
-    .find_assignment = find_offset,
     .head = head,
+    CONNECT_LISTING(),
 };
 
 static const struct column plugin_columns[] = {
@@ -246,10 +306,59 @@ static void load_plugins(struct view *v)
 
 const struct view_ops view_connector_plugins = {
     .name = "connector-plugins",
-    .tab = VIEW_CONNECTORS,
+    .position = 390,
+    .tab = "connectors",
     .fields = &connect_plugin_fields,
     VIEW_COLUMNS(plugin_columns),
     CONNECT_VIEW(0),
     .load = load_plugins,
     .head = head,
+    CONNECT_LISTING(),
 };
+
+/* Adds the selected setting or offset, if there is one. It omits a masked or unprintable value. */
+const char *connect_format_edit(struct arena *arena, const struct object *o)
+{
+    const struct view *v = o->view;
+    const struct row *row = object_selected(v, OBJECT_OF_ROW).row;
+    struct assignment a = {.verb = "alter"};
+    if (row != NULL && v->ops == &view_connector) {
+        find_setting(v, row, &a);
+    } else if (row != NULL && v->ops == &view_connector_offsets) {
+        find_offset(row, &a);
+    }
+    const char *line =
+        arena_printf(arena, "connector %s %s %s%s", a.verb, command_quote(arena, o->name),
+                     a.name == NULL ? "" : command_quote(arena, a.name), a.name == NULL ? "" : "=");
+    bool is_shown = a.value != NULL && strstr(a.value, SECRET_TEXT_MASK) == NULL &&
+                    str_equal(a.value, TEXT_SAFE(a.value));
+    return is_shown ? row_actions_append_value(arena, line, a.value) : line;
+}
+
+/* Puts asterisks in place of each value that has a secret or replaces a masked one. */
+void connect_mask_prompt(const struct view *v, const struct command_words *w, char *text)
+{
+    LOCAL_ARENA(arena);
+    const struct model_connector *c =
+        v->model == NULL || v->scope.name == NULL ? NULL : connector_find(v->model, v->scope.name);
+    for (int i = 1; i < w->count && strstr(text, "connector") != NULL; i++) {
+        char *value = arena_strdup(&arena, w->words[i]);
+        const char *key = strsep(&value, "=");
+        char *equals = strchr(text + (w->words[i] - w->copy), '=');
+        size_t end = i + 1 < w->count ? (size_t)(w->words[i + 1] - w->copy) - 1 : strlen(text);
+        if (value != NULL && equals != NULL &&
+            (w->is_truncated || secret_text_mask(&arena, key, value) != value ||
+             (c != NULL &&
+              ARRAY_ANY(s, c->config, c->config_count,
+                        str_equal(s->name, key) && str_equal(s->value, SECRET_TEXT_MASK))))) {
+            memset(equals + 1, '*', end - MIN(end, (size_t)(equals + 1 - text)));
+        }
+    }
+}
+
+static const char *name_at(const struct model *m, int index)
+{
+    return index < connect_of(m)->connector_count ? connect_of(m)->connectors[index].id : NULL;
+}
+
+const struct finder_source connect_finder = {"connector", "show its tasks and config", name_at};

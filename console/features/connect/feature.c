@@ -1,10 +1,14 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/command_completion.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/connect/connector_effects.h"
 #include "console/features/connect/facts.h"
 #include "console/features/connect/kinds.h"
+#include "console/features/connect/screens.h"
 
 static const struct command_noun nouns[] = {
     {"connector", "Kafka Connect", .position = 120},
@@ -87,6 +91,40 @@ static const struct feature_grammar grammar = {.nouns = nouns,
                                                .options = options,
                                                .placeholders = placeholders};
 
+static const struct row_action menu[] = {
+    {KINDS(&object_connector), "restart", "connector restart {names}", .takes_marks = true,
+     .position = 1110},
+    {KINDS(&object_connector), "restart all failed connectors",
+     .line = "connector restart * failed"},
+    {KINDS(&object_connector), "restart only its failed tasks", "connector restart {names} failed",
+     .takes_marks = true},
+    {KINDS(&object_connector), "pause", "connector pause {names}", .takes_marks = true},
+    {KINDS(&object_connector), "resume", "connector resume {names}", .takes_marks = true},
+    {KINDS(&object_connector), "stop", "connector stop {names}", .takes_marks = true},
+    {KINDS(&object_connector), "edit a setting or offset", "connector alter {id} ", INPUT_EDIT,
+     .format = connect_format_edit},
+    {KINDS(&object_connector), "list the offsets", .line = "connector describe --offsets {id}"},
+    {KINDS(&object_connector), "set offsets", .line = "connector reset {id} "},
+    {KINDS(&object_connector), "reset the offsets", "connector reset --all {id}",
+     .input = INPUT_OFFSET, .hint = "reset"},
+    {KINDS(&object_connector), "create a connector", "connector create ", .input = INPUT_CREATE},
+    {KINDS(&object_connector), "delete the connector", "connector delete {id}",
+     .input = INPUT_DELETE},
+    {KINDS(&object_connector), "list the plug-ins", .line = "connector list --plugins"},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views =
+        VIEWS(&view_connectors, &view_connector, &view_connector_offsets, &view_connector_plugins),
+    .tabs = TABS({"Connect", INPUT_NONE, &view_connectors, .is_available = connect_is_polled}),
+    .menu = menu,
+    .extensions =
+        VIEW_EXTENSIONS(&connect_in_topics, &connect_in_partitions, &connect_in_all_views),
+    .finder = &connect_finder,
+    .mask_prompt = connect_mask_prompt,
+};
+
 const struct feature feature_connect = {
     .name = "connect",
     .grammar = &grammar,
@@ -95,4 +133,5 @@ const struct feature feature_connect = {
     .polling = &connect_polling,
     .conditions = connect_conditions,
     .consequences = &connector_effects,
+    .screens = &screens,
 };

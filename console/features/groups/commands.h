@@ -11,8 +11,6 @@ struct ui;
  * respond or has no such group. */
 int mute_group_run(const struct options *o);
 int mute_group_run_unmute(const struct options *o);
-/* Carries out and clears the request in ui->mute_group, if there is one. */
-void mute_group_run_pending(struct ui *ui);
 
 /* group_skip.c */
 enum err group_skip_prepare(struct options *o, struct err_text *text);

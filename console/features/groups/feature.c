@@ -1,11 +1,18 @@
 #include "console/core/app/options.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/feature.h"
+#include "console/core/snapshot/groups/group_type.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/groups/commands.h"
+#include "console/features/groups/group_detail.h"
 #include "console/features/groups/kinds.h"
+#include "console/features/groups/screens.h"
 
 static const struct command_noun nouns[] = {
     {"group", "lag and offsets", .position = 30},
@@ -62,11 +69,11 @@ static const struct command commands[] = {
      .action = &action_group_remove_member, .confirm = "GROUP for all",
      .example = "billing billing-3"},
     {"group mute", "GROUP", "stop reporting the problems of a retired group on this machine",
-     .run = mute_group_run, .prompt = prompt_commands_mute, .example = "billing"},
+     .run = mute_group_run, .prompt = mute_group_prompt, .example = "billing"},
     {"group mute --off", "GROUP", "the same as group unmute", .run = mute_group_run_unmute,
-     .prompt = prompt_commands_unmute, .example = "billing"},
+     .prompt = mute_group_prompt_unmute, .example = "billing"},
     {"group unmute", "GROUP", "report a muted group's problems again", .run = mute_group_run_unmute,
-     .prompt = prompt_commands_unmute, .example = "billing"},
+     .prompt = mute_group_prompt_unmute, .example = "billing"},
     {.name = nullptr},
 };
 
@@ -83,8 +90,88 @@ static const struct action_ops *const actions[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static const char *require_topology(const struct object *o)
+{
+    const struct model_group *g = model_find_group(o->view->model, o->name);
+    return g != NULL && group_type_of(g)->has_topology ? NULL : "not a streams group";
+}
+
+static const char *require_one_topic(const struct object *o)
+{
+    const struct model_group *g = model_find_group(o->view->model, o->name);
+    return g == NULL || g->offset_count == 0    ? "it has no offsets"
+           : group_detail_has_several_topics(g) ? "it has several; see its Topics tab"
+                                                : NULL;
+}
+
+static void open_group_topic(struct ui *ui, const struct object *o)
+{
+    const struct model_group *g = model_find_group(o->view->model, o->name);
+    view_stack_push(ui, &VIEW_TARGET(view_named("partition"), .topic = g->offsets->topic,
+                                     .partition = ANY_PARTITION));
+}
+
+static const char *format_remove_member(struct arena *arena, const struct object *o)
+{
+    return arena_printf(arena, "group remove-member %s %s",
+                        command_quote(arena, o->view->scope.group), command_quote(arena, o->name));
+}
+
+static bool has_tasks(const struct view *v)
+{
+    const struct model_group *g = group_detail_selected(v);
+    return g != NULL && group_type_of(g)->has_topology;
+}
+
+/* A streams group also has internal topics. */
+static bool has_several_topics(const struct view *v)
+{
+    const struct model_group *g = group_detail_selected(v);
+    return has_tasks(v) || (g != NULL && group_detail_has_several_topics(g));
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_member), "remove the member", "group remove-member {id}", INPUT_DELETE,
+     .format = format_remove_member, .hint = "remove", .position = 470},
+    {KINDS(&object_group), "show the lag and its cause", .line = "group describe {id}"},
+    {KINDS(&object_group), "reset the offsets", "group reset {id} ", .input = INPUT_OFFSET,
+     .hint = "reset"},
+    {KINDS(&object_group), "list the members", .line = "group describe --members {id}"},
+    {KINDS(&object_group), "show who writes and reads its topic", .run = open_group_topic,
+     .find_obstacle = require_one_topic},
+    {KINDS(&object_group), "list the tasks", "group describe --tasks {id}",
+     .find_obstacle = require_topology},
+    {KINDS(&object_group), "show the topology", "group describe --topology {id}",
+     .find_obstacle = require_topology},
+
+    {KINDS(&object_group), "mute its problems", .line = "group mute {id}", .position = 550},
+    {KINDS(&object_group), "unmute its problems", .line = "group unmute {id}"},
+    {KINDS(&object_group), "edit a setting", "group alter {id} ", .input = INPUT_EDIT,
+     .takes_marks = true},
+    {KINDS(&object_group), "create a share group", .line = "group reset --create-share "},
+    {KINDS(&object_group), "delete the group", "group delete {id}", .input = INPUT_DELETE,
+     .takes_marks = true},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_groups, &view_group, &view_group_members, &view_group_tasks,
+                   &view_group_topology),
+    .tabs =
+        TABS({"Groups", INPUT_VIEW_5, &view_groups, &object_group, .summarize = groups_summarize}),
+    .subtabs =
+        SUBTABS({"Groups", 10, "Partitions", .view = &view_group},
+                {"Groups", 20, "Topics", &view_group_topology, .is_available = has_several_topics},
+                {"Groups", 30, "Members", .view = &view_group_members},
+                {"Groups", 40, "Tasks", &view_group_tasks, .is_available = has_tasks}),
+    .menu = menu,
+    .task = &mute_group_task,
+    .bundle = BUNDLE_LISTINGS({"groups.json", "group list", false}),
+};
+
 const struct feature feature_groups = {
     .name = "groups",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

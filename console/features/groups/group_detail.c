@@ -3,6 +3,9 @@
 #include "console/features/groups/group_detail.h"
 
 #include "console/base/advice.h"
+#include "console/base/json_strings.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/client_groups.h"
@@ -14,7 +17,9 @@
 #include "console/core/term/column.h"
 #include "console/core/text/causes.h"
 #include "console/core/text/group_rebalance.h"
+#include "console/core/views/object_summary.h"
 #include "console/core/views/view.h"
+#include "console/features/groups/screens.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
@@ -211,7 +216,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     if (l->offset == NULL) {
         return false;
     }
-    to->id = VIEW_MESSAGES;
+    to->ops = view_named("messages");
     to->topic = l->offset->topic;
     to->partition = l->offset->partition;
     /* Start at the record that the group reads next. A group that has caught up has none. */
@@ -220,8 +225,8 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     int64_t next = failed_before_commit ? l->offset->log_start_offset : l->offset->committed;
     bool has_next = model_known(next) && l->offset->lag != 0;
     to->group = v->scope.group;
-    to->from = has_next ? (struct position){POSITION_OFFSET, next}
-                        : (struct position){POSITION_BEFORE_END, QUERY_TAIL_RECORDS};
+    to->has_offset = has_next;
+    to->offset = next;
     return true;
 }
 
@@ -311,7 +316,7 @@ void group_detail_explain(const struct model *m, const struct model_group *g, st
     }
 }
 
-void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX])
+static void summarize(const struct model_group *g, char out[TEXT_MAX])
 {
     text_add(out, "state %.40s, members %s", text_or(g->state, glyph(GLYPH_MISSING)),
              TEXT_COUNT(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN));
@@ -335,6 +340,29 @@ void group_detail_summarize(const struct model_group *g, char out[TEXT_MAX])
     if (group_type_of(g)->has_epochs && g->members_state == MODEL_READ) {
         text_add(out, ", epoch %d", (int)g->epoch);
     }
+}
+
+void groups_summarize(const struct view *v, struct object_summary *out)
+{
+    const struct model_group *g = group_detail_selected(v);
+    text_add(out->name, "%s", v->scope.group);
+    if (g != NULL) {
+        summarize(g, out->facts);
+        view_show_backlog_trend(&out->trend, g);
+        out->trend_label = "lag";
+    }
+}
+
+json_t *group_detail_json(const struct view *v)
+{
+    const struct model_group *g = group_detail_selected(v);
+    return JSON_ARRAY_OF(one, g, g != NULL, json_of_struct(&group_fields, v->model, v->model, one));
+}
+
+int group_detail_require_members(const struct view *v)
+{
+    const struct model_group *g = group_detail_selected(v);
+    return g != NULL && g->members_state != MODEL_READ ? 3 : 0;
 }
 
 void group_detail_topic_status(struct cell *c, const struct model *m,
@@ -363,7 +391,7 @@ void group_detail_head(const struct view *v, struct view_head *h)
         return;
     }
     if (!v->is_on_screen) { /* The page has its own summary. */
-        group_detail_summarize(g, view_head_line(h, STYLE_NORMAL));
+        summarize(g, view_head_line(h, STYLE_NORMAL));
     }
     view_head_text(h, STYLE_WARNING, g->error);
     if (g->offsets_unconfirmed) {
@@ -371,8 +399,7 @@ void group_detail_head(const struct view *v, struct view_head *h)
                   "offsets are unconfirmed: coordinator %d may have been replaced",
                   (int)g->coordinator);
     }
-    if (v->ops->group_offset == NULL && v->ops->rows == OBJECT_NONE &&
-        !group_type_of(g)->has_topology) {
+    if (v->ops->group_offset == NULL && v->ops->rows == NULL && !group_type_of(g)->has_topology) {
         view_head_text(h, STYLE_NORMAL, "only a streams group has tasks and a topology");
     } else if (model_sample_is_stale(v->model, g->offsets_read_ms)) {
         HEAD_LINE(h, STYLE_WARNING, "data is %s old: waiting for the group coordinator",
@@ -403,14 +430,13 @@ static struct row_rank rank_row(const struct row *row)
 
 const struct view_ops view_group = {
     .name = "group",
-    .object = OBJECT_GROUP,
+    .position = 180,
+    GROUP_DETAIL_VIEW,
     VIEW_COLUMNS(columns),
-    .parts = GROUP_DETAIL_PARTS,
-    .rows_from = MODEL_GROUPS,
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,
     .rank = rank_row,
     .open = open_row,
-    .head = group_detail_head,
+    GROUP_DETAIL_LISTING(offset, "offsets", .shows_group_status = true),
 };

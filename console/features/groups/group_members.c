@@ -1,5 +1,6 @@
 /* The members of one group, with their partitions or tasks. */
 
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/snapshot/groups/group_activity.h"
@@ -9,6 +10,7 @@
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
 #include "console/features/groups/group_detail.h"
+#include "console/features/groups/screens.h"
 
 struct line {
     const struct model_member *member;
@@ -147,15 +149,17 @@ static void list_triggers(const struct view *v, const struct row *row, struct vi
     }
 }
 
+const struct object_kind object_member = {};
+
 const struct view_ops view_group_members = {
     .name = "members of group",
-    .rows = OBJECT_MEMBER,
-    .object = OBJECT_GROUP,
+    .position = 190,
+    .rows = &object_member,
+    GROUP_DETAIL_VIEW,
     VIEW_COLUMNS(columns),
-    .parts = GROUP_DETAIL_PARTS,
-    .rows_from = MODEL_GROUPS,
     .load = load,
     .has_problem = is_reconciling,
-    .head = group_detail_head,
     .details = list_triggers,
+    .exit_status = group_detail_require_members,
+    GROUP_DETAIL_LISTING(member, "members"),
 };

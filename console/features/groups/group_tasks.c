@@ -1,8 +1,10 @@
 /* The tasks of a streams group. A task has a row for each member that runs it or keeps a copy. */
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
 #include "console/features/groups/group_detail.h"
+#include "console/features/groups/screens.h"
 
 static const void *member_of(const struct row *row)
 {
@@ -57,11 +59,11 @@ DEFINE_ROW_TEST(has_lag, void,
 
 const struct view_ops view_group_tasks = {
     .name = "tasks of group",
-    .object = OBJECT_GROUP,
+    .position = 200,
+    GROUP_DETAIL_VIEW,
     VIEW_COLUMNS(columns),
-    .parts = GROUP_DETAIL_PARTS,
-    .rows_from = MODEL_GROUPS,
     .load = load,
     .has_problem = has_lag,
-    .head = group_detail_head,
+    .exit_status = group_detail_require_members,
+    GROUP_DETAIL_LISTING(task, "tasks"),
 };

@@ -1,9 +1,11 @@
 /* The topics of a group with its lag in each or, for a streams group, the topics of each
  * subtopology and whether they are usable. */
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
 #include "console/features/groups/group_detail.h"
+#include "console/features/groups/screens.h"
 
 struct line {
     struct topic_progress progress;
@@ -87,13 +89,13 @@ static void load(struct view *v)
 
 const struct view_ops view_group_topology = {
     .name = "topics of group",
-    .rows = OBJECT_TOPIC,
-    .object = OBJECT_GROUP,
+    .position = 210,
+    .rows = &object_topic,
+    GROUP_DETAIL_VIEW,
     VIEW_COLUMNS(columns),
-    .parts = GROUP_DETAIL_PARTS,
-    .rows_from = MODEL_GROUPS,
     .load = load,
     .has_problem = has_problem,
-    .opens = VIEW_PARTITION,
-    .head = group_detail_head,
+    .opens = "partition",
+    .exit_status = group_detail_require_members,
+    GROUP_DETAIL_LISTING(subtopology, "subtopologies"),
 };

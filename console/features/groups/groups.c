@@ -1,11 +1,18 @@
+#include "console/core/app/output/listing.h"
+#include "console/core/app/output/print_view_once.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_type.h"
+#include "console/core/snapshot/groups/lag_history.h"
 #include "console/core/snapshot/topic_usage.h"
 #include "console/core/snapshot/totals.h"
+#include "console/core/term/chart.h"
 #include "console/core/term/column.h"
 #include "console/core/text/group_rebalance.h"
+#include "console/core/views/pane.h"
+#include "console/core/views/short_names.h"
 #include "console/core/views/view.h"
+#include "console/features/groups/screens.h"
 
 DEFINE_CELL(protocol_value, struct model_group,
             cell_text(c, it->protocol != NULL && it->protocol[0] == '\0' ? glyph(GLYPH_NONE)
@@ -119,10 +126,61 @@ static struct row_rank rank_row(const struct row *row)
                              g->rate_milli > 0 ? g->rate_milli : MODEL_NONE};
 }
 
+/* Shows the selected group's lag history. */
+static int draw_lag(const struct view *v, const struct row *row, struct screen *s, struct area body)
+{
+    enum { MIN_GRAPH_ROWS = 8 };
+    if (row == NULL) {
+        return 0;
+    }
+    const struct model_group *g = row->item;
+    const struct model *m = v->model;
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int rows = pane_spare_rows(v, body);
+    int graph_rows = g->lag_history != NULL ? MIN(rows, MAX(body.rows / 3, MIN_GRAPH_ROWS)) : 0;
+    if (graph_rows > 0) {
+        int count = g->lag_history->count;
+        int64_t milli[MODEL_SPARK_POINTS]; /* The axis of a graph counts in thousandths. */
+        for (int i = 0; i < count; i++) {
+            int64_t lag = g->lag_history->lags[i];
+            milli[i] = lag > 0 ? MIN(lag, INT64_MAX / 1000) * 1000 : lag;
+        }
+        struct chart chart = {milli,
+                              m->spark_ms + m->spark_count - count,
+                              count,
+                              model_now_ms(m),
+                              .unit = 1000,
+                              .format = text_rate,
+                              .style = STYLE_METER};
+        struct panel_frame frame = {TEXT_FORMAT("Lag of %s", g->group),
+                                    "beyond one commit interval", STYLE_DIM, boxed};
+        struct area inside =
+            short_names_draw_panel(m, s, pane_bottom_rows(body, graph_rows), frame);
+        inside.rows += boxed; /* The bottom border serves as the time axis. */
+        chart_draw(s, inside, &chart);
+    }
+    return graph_rows;
+}
+
+static void print_groups(struct view *v, FILE *to)
+{
+    print_view_table(v, to);
+    for (size_t i = 0; v->scope.shows_details && i < v->table.shown_count; i++) {
+        const char *name = v->table.rows[v->table.shown[i]].id.name;
+        struct view *group = view_new(&VIEW_TARGET(&view_group, .group = name));
+        fprintf(to, "\ngroup %s\n", TEXT_SAFE(name));
+        view_show(group, v->model);
+        print_view_table(group, to);
+        view_free(group);
+    }
+}
+
 const struct view_ops view_groups = {
     .name = "groups",
-    .rows = OBJECT_GROUP,
-    .pane = PANE_GROUP,
+    .position = 50,
+    .is_kept = true,
+    .rows = &object_group,
+    .pane = draw_lag,
     .fields = &group_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,
@@ -132,6 +190,7 @@ const struct view_ops view_groups = {
     .has_problem = has_problem,
     .rank = rank_row,
     .cause_kind = CAUSE_GROUP,
-    .opens = VIEW_GROUP,
+    .opens = "group",
     .head = header_line,
+    LISTING(.needs = NEEDS_GROUPS, .shows_group_status = true, .print = print_groups),
 };

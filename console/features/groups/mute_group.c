@@ -1,9 +1,11 @@
 #include "console/features/groups/commands.h"
 
 #include "console/base/json_strings.h"
-#include "console/core/app/output/print_view_once.h"
+#include "console/core/app/interactive/screen_tasks.h"
+#include "console/core/app/output/poll_once.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/poller/muted_groups.h"
+#include "console/features/groups/screens.h"
 
 enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
 
@@ -87,14 +89,49 @@ int mute_group_run_unmute(const struct options *o)
     return run(o, false);
 }
 
-void mute_group_run_pending(struct ui *ui)
+/* What the prompt has asked for. */
+struct request {
+    char group[PROMPT_MAX_BYTES + 1]; /* "" if there is no request. */
+    bool mutes;
+};
+static const struct ui_state_type request_type = {.size = sizeof(struct request)};
+
+static void request_mute(struct ui *ui, const struct command_call *call, bool mutes)
 {
+    const char *group = call->count == 1 ? call->words[0] : call->text;
+    struct request *r = ui_state(ui, &request_type);
+    if (group[0] == '\0') {
+        UI_WARN(ui, "usage: %s GROUP", mutes ? "group mute" : "group unmute");
+    } else if (ui->model == NULL || ui->recorded != NULL) {
+        UI_WARN(ui, "groups can be muted only while live data is shown");
+    } else {
+        snprintf(r->group, sizeof r->group, "%s", group);
+        r->mutes = mutes;
+    }
+}
+
+void mute_group_prompt(struct ui *ui, const struct command_call *call)
+{
+    request_mute(ui, call, true);
+}
+
+void mute_group_prompt_unmute(struct ui *ui, const struct command_call *call)
+{
+    request_mute(ui, call, false);
+}
+
+static void save_request(UNUSED void *state, struct task_host *host)
+{
+    struct ui *ui = host->ui;
+    struct request *r = ui_state(ui, &request_type);
     char message[TEXT_MAX] = "";
-    if (ui->mute_group == NULL) {
+    if (r->group[0] == '\0') {
         return;
     }
-    bool saved = set_muted(ui->model, ui->mute_group, ui->mutes, message) == SAVED;
+    bool saved = set_muted(ui->model, r->group, r->mutes, message) == SAVED;
     ui_set_message(ui, saved ? STYLE_NORMAL : STYLE_WARNING, "%s", TEXT_SAFE(message));
     ui->refresh = ui->refresh || saved;
-    MEM_FREE_AND_NULL(ui->mute_group);
+    r->group[0] = '\0';
 }
+
+const struct screen_task mute_group_task = {.update = save_request};

@@ -1,7 +1,11 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/healing/kinds.h"
+#include "console/features/healing/screens.h"
 
 #define GOAL_SYNOPSIS "rebuild|drain|fill|rack|disk|grow|rebalance [BROKER]"
 
@@ -51,8 +55,31 @@ static const struct action_ops *const actions[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static const struct row_action menu[] = {
+    {KINDS(&object_goal), "accept the proposal", .line = "healing accept {name} {number}",
+     .position = 910},
+    {KINDS(&object_goal), "cancel the remaining moves", "healing cancel {name} {number}",
+     .input = INPUT_CANCEL},
+    {KINDS(&object_goal), "pause self-healing", "healing pause", .needs_barnabas = true},
+    {KINDS(&object_goal), "resume self-healing", "healing resume", .needs_barnabas = true},
+
+    {KINDS(&object_goal), "rebalance the cluster's disk usage", .line = "cluster rebalance",
+     .position = 970},
+    {KINDS(&object_goal), "throttle replication", .line = "cluster throttle "},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_healing),
+    .subtabs =
+        SUBTABS({"Cluster", 30, "Healing", &view_healing, .is_available = page_has_barnabas}),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"healing.json", "healing describe", true}),
+};
+
 const struct feature feature_healing = {
     .name = "healing",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

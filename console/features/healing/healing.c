@@ -1,10 +1,13 @@
 /* The healing view: one row for each goal of the controller, with its moves and obstacles. */
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/health/condition_causes.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/term/column.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/short_names.h"
 #include "console/core/views/view.h"
+#include "console/features/healing/screens.h"
 
 DEFINE_ROW_TEST(is_blocked, struct model_goal, it->obstacle_count > 0)
 DEFINE_STYLE(style_state, struct model_goal,
@@ -112,16 +115,43 @@ static void details(const struct view *v, const struct row *row, struct view_hea
     }
 }
 
+/* The head says that the cluster has no self-healing. */
+static const char *explain_empty(const struct view *v)
+{
+    const struct model_part *part = &v->model->parts[MODEL_HEALING];
+    return part->is_unsupported && part->state != MODEL_UNAUTHORIZED ? "(nothing to show)" : NULL;
+}
+
+static int exit_status(const struct view *v)
+{
+    return v->model->parts[MODEL_HEALING].state == MODEL_UNAUTHORIZED ? 3 : 0;
+}
+
+static struct json_t *healing_json(const struct view *v)
+{
+    const struct model *m = v->model;
+    return json_of_struct(&healing_fields, m, m,
+                          m->parts[MODEL_HEALING].is_unsupported ? model_healing_of(m)
+                                                                 : m->healing);
+}
+
+/* Its name is the trigger, and its number a broker or MODEL_NO_BROKER. */
+const struct object_kind object_goal = {};
+
 const struct view_ops view_healing = {
     .name = "self-healing",
-    .rows = OBJECT_GOAL,
+    .position = 420,
+    .rows = &object_goal,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_HEALING,
     .rows_from = MODEL_HEALING,
     .load = load,
     .head = head,
     .details = details,
-    .pane = PANE_BROKER_LIST,
+    .below_details = "brokers",
     .has_problem = is_blocked,
-    .opens = VIEW_REASSIGNMENTS,
+    .opens = "reassignments",
+    .explain_empty = explain_empty,
+    .exit_status = exit_status,
+    LISTING(.json = healing_json, .csv_fields = &goal_fields, .csv_lists = {"goals"}),
 };

@@ -1,6 +1,8 @@
 #include "console/core/app/options.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/features/manifest/apply.h"
 #include "console/features/manifest/commands.h"
 
@@ -33,8 +35,19 @@ static const struct action_ops *const actions[] = {
 
 static const struct feature_grammar grammar = {.commands = commands};
 
+static const struct row_action menu[] = {
+    {KINDS(&object_cluster), "apply a file of topics", .line = "cluster apply ", .position = 1070},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"export.yaml", "cluster export", false}),
+};
+
 const struct feature feature_manifest = {
     .name = "manifest",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

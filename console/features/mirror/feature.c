@@ -1,10 +1,14 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/mirror/commands.h"
 #include "console/features/mirror/facts.h"
 #include "console/features/mirror/kinds.h"
+#include "console/features/mirror/screens.h"
+#include "console/features/topics/topics.h"
 
 static const struct command_noun nouns[] = {
     {"mirror", "copies of other clusters", .position = 150},
@@ -65,6 +69,26 @@ static const struct action_ops *const actions[] = {
 
 static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
 
+/* A failover must not depend on the summary, whose coordinator may be down. */
+static const char *require_mirror(const struct object *o)
+{
+    const struct model *m = o->view->model;
+    const struct model_topic *t = model_find_topic(m, o->name);
+    bool is_known = t != NULL && mirrors_are_current(m) && mirrors_summary(m)->omitted_count <= 0;
+    return is_known && mirror_of(t) == NULL ? "not a mirror topic" : NULL;
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_topic), "fail over: make the mirror writable", "mirror failover {id}",
+     .needs_barnabas = true, .find_obstacle = require_mirror, .position = 360},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .menu = menu,
+    .extensions = VIEW_EXTENSIONS(&mirror_in_topics, &mirror_in_partitions),
+};
+
 const struct feature feature_mirror = {
     .name = "mirror",
     .grammar = &grammar,
@@ -72,4 +96,5 @@ const struct feature feature_mirror = {
     .facts = &mirror_facts,
     .polling = &mirror_polling,
     .conditions = mirror_conditions,
+    .screens = &screens,
 };

@@ -1,7 +1,9 @@
-#include "console/features/mirror/mirrors.h"
+/* The section of the topics view that `mirror list` shows, and what other views say of mirrors. */
+#include "console/features/mirror/screens.h"
 
 #include "common/wire/mirror.h"
 #include "console/core/snapshot/broker_status.h"
+#include "console/core/views/view.h"
 #include "console/features/mirror/facts.h"
 
 static void state_value(const struct row *row, struct cell *c)
@@ -44,19 +46,19 @@ static const struct column columns[] = {
     {FIELD(mirror, "message"), 12, 120, TEXT_LEFT, 1, message_value},
 };
 
-const struct view_section section_mirrors = {"mirrors", OBJECT_TOPIC, VIEW_COLUMNS(columns),
+const struct view_section section_mirrors = {"mirrors", &object_topic, VIEW_COLUMNS(columns),
                                              .fields = &mirror_fields,
                                              .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS};
 
-bool mirrors_are_listed(const struct view *v)
+static bool are_listed(const struct view *v)
 {
     return v->scope.section == &section_mirrors || mirror_is_reason(v->scope.reason);
 }
 
-void mirrors_add_head(const struct view *v, struct view_head *out)
+static void explain_states(const struct view *v, struct view_head *out)
 {
     const struct model *m = v->model;
-    if (!mirrors_are_listed(v) || m->loading) {
+    if (!are_listed(v) || m->loading) {
         return;
     }
     if (model_has_only_kafka_apis(m)) {
@@ -71,11 +73,11 @@ void mirrors_add_head(const struct view *v, struct view_head *out)
     }
 }
 
-int mirrors_exit_status(const struct view *v)
+static int exit_status(const struct view *v)
 {
     bool is_complete =
         mirrors_are_current(v->model) && mirrors_summary(v->model)->omitted_count == 0;
-    return mirrors_are_listed(v) && !is_complete ? 3 : 0;
+    return are_listed(v) && !is_complete ? 3 : 0;
 }
 
 static struct cell fill_cell(const struct model *m, const struct model_topic *t, const char *key)
@@ -90,9 +92,12 @@ static struct cell fill_cell(const struct model *m, const struct model_topic *t,
     return cell;
 }
 
-void mirrors_describe_topic(const struct model *m, const struct model_topic *t,
-                            struct view_head *out)
+/* Adds the source, state, lag and message of the view's topic, if that is a mirror topic. */
+static void describe_topic(const struct view *v, struct view_head *out)
 {
+    const struct model *m = v->model;
+    const struct model_topic *t =
+        v->scope.topic != NULL ? model_find_topic(m, v->scope.topic) : NULL;
     if (t == NULL || mirror_of(t) == NULL) {
         return;
     }
@@ -112,3 +117,50 @@ void mirrors_describe_topic(const struct model *m, const struct model_topic *t,
     view_head_text(out, mirrors_has_problem(t) ? STYLE_WARNING : STYLE_NOTICE,
                    fill_cell(m, t, "message").text);
 }
+
+static void mirror_lag_value(const struct row *row, struct cell *c)
+{
+    if (mirror_of(row->item) == NULL) {
+        cell_text(c, "");
+    }
+}
+
+static const struct column mirror_column = {
+    FIELD_AS("mirror lag", mirror, "lag_ms"), 10, 0, TEXT_RIGHT, 3, mirror_lag_value};
+
+static void add_columns(struct view *v)
+{
+    if (are_listed(v)) {
+        table_set_columns(&v->table, columns, ARRAY_LENGTH(columns));
+        v->table.fields = &mirror_fields;
+    } else if (ARRAY_ANY(t, v->model->topics, v->model->topic_count, mirror_of(t) != NULL)) {
+        view_insert_columns(v, "size", &mirror_column, 1);
+    }
+}
+
+static bool hides_row(const struct view *v, const struct row *row)
+{
+    const struct model_topic *t = row->item;
+    return are_listed(v) && mirror_of(t) == NULL;
+}
+
+static bool find_problem(const struct row *row, char *out)
+{
+    const struct model_topic *t = row->item;
+    if (mirrors_has_problem(t) && out != NULL) {
+        text_add(out, "mirror %s", mirror_status_name(mirror_of(t)->status));
+    }
+    return mirrors_has_problem(t);
+}
+
+const struct view_extension mirror_in_topics = {
+    "topics",
+    10,
+    .add_columns = add_columns,
+    .hides_row = hides_row,
+    .head = explain_states,
+    .find_problem = find_problem,
+    .affects_idle_rows = true,
+    .exit_status = exit_status,
+};
+const struct view_extension mirror_in_partitions = {"partitions", 10, .head = describe_topic};

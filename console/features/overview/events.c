@@ -2,11 +2,14 @@
  * has seen, newest first. The incident view has the full text of one incident's events. */
 
 #include "console/base/time_format.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/timeline.h"
 #include "console/core/term/column.h"
 #include "console/core/text/timeline_text.h"
+#include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 #include "console/features/overview/commands.h"
+#include "console/features/overview/screens.h"
 
 static void time_value(const struct row *row, struct cell *c)
 {
@@ -199,12 +202,14 @@ static bool open_incident(UNUSED const struct view *v, const struct row *row,
                           struct view_target *to)
 {
     const struct model_event *e = row->item;
-    *to = VIEW_TARGET(VIEW_INCIDENT, .events.id = e->id);
+    *to = VIEW_TARGET(&view_incident, .events.id = e->id);
     return e->id != 0;
 }
 
 const struct view_ops view_events = {
     .name = "events",
+    .position = 70,
+    .is_kept = true,
     .source = SOURCE_HISTORY,
     .fields = &event_fields,
     VIEW_COLUMNS(columns),
@@ -215,6 +220,7 @@ const struct view_ops view_events = {
     .head = add_head,
     .details = add_details,
     .detail_rows = 7,
+    LISTING(.needs = NEEDS_HISTORY),
 };
 
 /* A row is one line of an event's text. Its owner is the event, and so is the first line's item. */
@@ -272,6 +278,7 @@ static void add_incident_head(const struct view *v, struct view_head *h)
 
 const struct view_ops view_incident = {
     .name = "incident",
+    .position = 360,
     .fields = &event_fields,
     VIEW_COLUMNS(line_columns),
     .parts = 1u << MODEL_CLUSTER,
@@ -305,4 +312,18 @@ bool events_select(const struct options *o, int64_t now_ms, struct view_target *
     to->partition = ANY_PARTITION;
     to->group = given->group;
     return given->broker == NULL || command_parse_broker(given->broker, &to->broker, text);
+}
+
+void events_prompt(struct ui *ui, const struct command_call *call)
+{
+    LOCAL_ARENA(arena);
+    struct options o;
+    struct err_text why;
+    struct view_target to = VIEW_TARGET(&view_events);
+    if (options_parse_prompt(call, &arena, &o, &why) == ERR_NONE &&
+        events_select(&o, ui->now_ms, &to, &why)) {
+        view_stack_open_target(ui, &to);
+    } else {
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
+    }
 }

@@ -2,8 +2,14 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/overview/commands.h"
+#include "console/features/overview/overview.h"
+#include "console/features/overview/screens.h"
 
 static const struct command_noun nouns[] = {
     {"cluster", "health and balance", .position = 10},
@@ -56,7 +62,7 @@ static const struct command commands[] = {
      .position = 30},
     {"cluster describe --events", "", "list what the nodes have recorded, grouped into incidents",
      .view = &view_events, .parameters = event_parameters, .limit_view = events_select,
-     .prompt = prompt_options_events, .options = "filter", .example = "--from 12h", .position = 50},
+     .prompt = events_prompt, .options = "filter", .example = "--from 12h", .position = 50},
     {"cluster describe --id", "", "print only the cluster's id",
      .run = metadata_listings_cluster_id, .position = 100},
 
@@ -86,7 +92,76 @@ static const struct command_alias aliases[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static void open_events(struct ui *ui, const struct object *o)
+{
+    struct view_target to = VIEW_TARGET(&view_events, .partition = ANY_PARTITION);
+    object_limit_target(o, &to);
+    to.directory = NULL; /* The events of a directory are those of its broker. */
+    view_stack_push(ui, &to);
+}
+
+static const char *require_remedy(const struct object *o)
+{
+    return overview_selected_remedy(o->view) != NULL ? NULL : "the row is not a problem";
+}
+
+static void offer_remedy(struct ui *ui, const struct object *o)
+{
+    /* The command may replace the view, and with it the remedy. */
+    const char *command = TEXT_FORMAT("%s", overview_selected_remedy(o->view)->command);
+    if (command[0] != '\0') {
+        command_run(ui, command);
+    } else {
+        view_stack_open_selected(ui);
+    }
+}
+
+static void chart_next_series(struct ui *ui, UNUSED const struct object *o)
+{
+    overview_chart_next_series(ui_view(ui));
+}
+
+static void chart_longer_time(struct ui *ui, UNUSED const struct object *o)
+{
+    overview_chart_step_span(ui_view(ui), 1);
+}
+
+static void chart_shorter_time(struct ui *ui, UNUSED const struct object *o)
+{
+    if (!overview_chart_step_span(ui_view(ui), -1)) {
+        UI_INFORM(ui, "this is the chart's shortest time; press < to look further back");
+    }
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_with_events), "list the events", .input = INPUT_EVENTS, .run = open_events,
+     .position = 750},
+
+    {KINDS(&object_cluster), "preview the remedy, or show the evidence", .input = INPUT_REMEDY,
+     .find_obstacle = require_remedy, .run = offer_remedy, .position = 1000},
+    {KINDS(&object_cluster), "enlarge the chart, or show its next series", .input = INPUT_FORMAT,
+     .run = chart_next_series, .hint = "chart"},
+    {KINDS(&object_cluster), "chart a longer time", .input = INPUT_SORT_BACK,
+     .run = chart_longer_time},
+    {KINDS(&object_cluster), "chart a shorter time", .input = INPUT_SORT_NEXT,
+     .run = chart_shorter_time},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_overview, &view_events, &view_incident),
+    .tabs = TABS({"Overview", INPUT_VIEW_1, .view = &view_overview},
+                 {"Events", INPUT_VIEW_7, .view = &view_events}),
+    .subtabs = SUBTABS({"Topics", 60, "Events", .view = &view_events},
+                       {"Groups", 70, "Events", .view = &view_events},
+                       {"Brokers", 50, "Events", .view = &view_events}),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"check.json", "cluster check", false},
+                              {"events.json", "cluster describe --events --from 30d", true}),
+};
+
 const struct feature feature_overview = {
     .name = "overview",
     .grammar = &grammar,
+    .screens = &screens,
 };

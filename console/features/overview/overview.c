@@ -5,6 +5,9 @@
 
 #include "common/base/uninitialized.h"
 #include "console/base/advice.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
+#include "console/core/app/output/print_view_once.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/health/health_conditions.h"
 #include "console/core/health/hot_partition.h"
@@ -12,7 +15,9 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/core/term/column.h"
 #include "console/core/text/causes.h"
+#include "console/core/text/summary_fields.h"
 #include "console/features/overview/overview_internal.h"
+#include "console/features/overview/screens.h"
 
 DEFINE_ROW_TEST(has_problem, struct overview_line, it->cause.reason != MODEL_REASON_NONE)
 
@@ -73,18 +78,18 @@ static void add_totals(struct view *v, struct overview_line *lines)
     const struct {
         const char *noun;
         int64_t count;
-        enum view_id opens;
+        const char *opens;
     } totals[OVERVIEW_TOTALS] = {
-        {"broker", model_known(n.brokers) ? v->model->broker_count : n.brokers, VIEW_BROKERS},
-        {"topic", n.topics, VIEW_TOPICS},
-        {"partition", n.partitions, VIEW_PARTITIONS},
-        {"group", n.groups, VIEW_GROUPS},
-        {"quorum", 0, VIEW_QUORUM},
+        {"broker", model_known(n.brokers) ? v->model->broker_count : n.brokers, "brokers"},
+        {"topic", n.topics, "topics"},
+        {"partition", n.partitions, "partitions"},
+        {"group", n.groups, "groups"},
+        {"quorum", 0, "quorum"},
     };
     for (int i = 0; i < OVERVIEW_TOTALS; i++) {
-        lines[i].opens = totals[i].opens;
+        lines[i].opens = view_named(totals[i].opens);
         lines[i].is_total = true;
-        if (view_ops_of(totals[i].opens)->rows_from == MODEL_QUORUM) {
+        if (lines[i].opens->rows_from == MODEL_QUORUM) {
             describe_quorum(v->model, lines[i].cause.what);
         } else {
             text_add(lines[i].cause.what, "%s %s%s", TEXT_COUNT(totals[i].count), totals[i].noun,
@@ -94,23 +99,21 @@ static void add_totals(struct view *v, struct overview_line *lines)
     }
 }
 
-/* Returns the view that lists the objects affected by a health problem. */
-static enum view_id detail_view(enum model_reason_id id)
+/* Returns the view of a problem's object, or else the one that lists the affected objects. */
+static const struct view_ops *detail_view(const struct model_cause *c)
 {
-    const char *name = health_condition_of(id)->view;
-    int view = VIEW_OVERVIEW;
-    while (name != NULL && strcmp(view_ops_of((enum view_id)view)->name, name) != 0) {
-        view++;
-        ASSERT(view < VIEW_COUNT);
-    }
-    return (enum view_id)view;
+    const char *name = c->group != NULL          ? "group"
+                       : c->subject.name != NULL ? c->subject.view
+                       : c->is_reported          ? NULL
+                                                 : health_condition_of(c->reason)->view;
+    return name != NULL ? view_named(name) : &view_overview;
 }
 
 static void add_hot_partition(struct view *v, struct overview_line *l)
 {
     l->partition = hot_partition_find(v->model);
     if (l->partition != NULL) {
-        l->opens = VIEW_PARTITION;
+        l->opens = view_named("partition");
         hot_partition_describe(v->model, l->partition, &l->cause);
         table_add(&v->table, (struct row){{"hot partition", 0}, l, v->model});
     }
@@ -144,7 +147,7 @@ static struct overview_remedy choose_remedy(const struct model *m, const struct 
                  (long long)MAX(stuck->committed, stuck->log_start_offset),
                  ADVICE_NAME(stuck->topic), (int)stuck->partition);
         text_add(remedy.label, "records");
-    } else if (l->opens == VIEW_OVERVIEW && l->cause.reason != MODEL_REASON_NONE) {
+    } else if (l->opens == &view_overview && l->cause.reason != MODEL_REASON_NONE) {
         text_add(remedy.command, "cluster describe --events");
         text_add(remedy.label, "events");
     }
@@ -165,10 +168,7 @@ static void load(struct view *v)
         }
         struct overview_line *l = &o->lines[o->cause_count++];
         l->cause = causes[i];
-        l->opens = l->cause.group != NULL          ? VIEW_GROUP
-                   : l->cause.subject.name != NULL ? VIEW_CONNECTOR
-                   : l->cause.is_reported          ? VIEW_OVERVIEW
-                                                   : detail_view(l->cause.reason);
+        l->opens = detail_view(&l->cause);
         l->remedy = choose_remedy(v->model, l);
         table_add(&v->table, (struct row){{l->cause.what, OVERVIEW_CAUSE_ROW}, l, v->model});
     }
@@ -185,9 +185,9 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
     const struct overview_line *l = row->item;
     bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL ||
                       l->cause.subject.name != NULL;
-    to->id = l->opens;
+    to->ops = l->opens;
     to->group = l->cause.group;
-    to->connector = l->cause.subject.name;
+    to->name = l->cause.subject.name;
     if (l->partition != NULL) {
         to->topic = l->partition->topic->name;
         to->partition = l->partition->partition;
@@ -197,12 +197,12 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
         to->partition = ANY_PARTITION;
     }
     to->reason = unfiltered ? MODEL_REASON_NONE : l->cause.reason;
-    return l->opens != VIEW_OVERVIEW;
+    return l->opens != &view_overview;
 }
 
 const struct overview_remedy *overview_selected_remedy(const struct view *v)
 {
-    const struct row *row = v->id == VIEW_OVERVIEW ? object_selected(v, OBJECT_OF_ROW).row : NULL;
+    const struct row *row = v->ops == &view_overview ? object_selected(v, OBJECT_OF_ROW).row : NULL;
     const struct overview_line *l = row != NULL ? row->item : NULL;
     return l == NULL || l->is_total || l->flow != NULL ? NULL : &l->remedy;
 }
@@ -220,10 +220,12 @@ static const struct model_cause *shown_cause(const struct table *t, size_t index
     return &((const struct overview_line *)t->rows[t->shown[index]].item)->cause;
 }
 
-void overview_select_new_problem(struct view *v)
+/* Moves the cursor to a problem that was not listed at the last call. Keys that act on the selected
+ * row are then refused for a moment (table_cursor_has_jumped). */
+static void select_new_problem(struct view *v)
 {
     struct table *t = &v->table;
-    struct marks *known = &v->overview.known_problems;
+    struct marks *known = &overview_state(v)->known_problems;
     for (size_t i = 0; i < t->shown_count; i++) {
         const struct model_cause *c = shown_cause(t, i);
         struct row_id id = identify_problem(c);
@@ -245,10 +247,11 @@ void overview_select_new_problem(struct view *v)
     }
 }
 
-static bool move_cursor(struct view *v, int key)
+static bool shrink_chart(UNUSED struct ui *ui, struct view *v, int key)
 {
-    bool shrinks = v->overview.is_enlarged && key == KEY_CODE_ESCAPE && v->table.filter[0] == '\0';
-    v->overview.is_enlarged &= !shrinks;
+    bool shrinks =
+        overview_state(v)->is_enlarged && key == KEY_CODE_ESCAPE && v->table.filter[0] == '\0';
+    overview_state(v)->is_enlarged &= !shrinks;
     return shrinks;
 }
 
@@ -270,15 +273,34 @@ static void identify_row(struct object *o)
 {
     const struct overview_line *l = o->row->item;
     o->name = text_or(l->topic, text_or(l->cause.group, l->cause.subject.name));
-    o->kind = l->topic != NULL                ? OBJECT_TOPIC
-              : l->cause.group != NULL        ? OBJECT_GROUP
-              : l->cause.subject.name != NULL ? OBJECT_CONNECTOR
-                                              : OBJECT_NONE;
+    o->kind = l->topic != NULL                ? &object_topic
+              : l->cause.group != NULL        ? &object_group
+              : l->cause.subject.name != NULL ? l->opens->object
+                                              : NULL;
+}
+
+static void free_state(struct view *v)
+{
+    row_selection_clear(&overview_state(v)->known_problems);
+}
+
+static void print_overview(struct view *v, FILE *to)
+{
+    const char *id = v->model->cluster_id;
+    fprintf(to, "cluster  %s\n", id == NULL ? glyph(GLYPH_MISSING) : TEXT_SAFE(id));
+    print_view_table(v, to);
+}
+
+static struct json_t *cluster_json(const struct view *v)
+{
+    return json_of_struct(&cluster_fields, v->model, NULL, v->model);
 }
 
 const struct view_ops view_overview = {
     .name = "overview",
-    .object = OBJECT_CLUSTER,
+    .position = 10,
+    .is_kept = true,
+    .object = &object_cluster,
     .identify_row = identify_row,
     VIEW_COLUMNS(columns),
     .parts = MODEL_OVERVIEW_PARTS,
@@ -287,6 +309,12 @@ const struct view_ops view_overview = {
     .has_problem = has_problem,
     .open = open_row,
     .head = header_line,
-    .move_cursor = move_cursor,
+    .handle_key = shrink_chart,
     .draw = overview_draw,
+    .state_size = sizeof(struct overview_state),
+    .destroy = free_state,
+    .select_news = select_new_problem,
+    LISTING(.needs = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS | NEEDS_GROUPS,
+            .shows_group_status = true, .print = print_overview, .json = cluster_json,
+            .csv_fields = &cluster_fields),
 };

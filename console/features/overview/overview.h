@@ -11,9 +11,6 @@ struct overview_remedy {
 };
 /* Returns NULL if the cursor is not on a problem. The view owns the result. */
 const struct overview_remedy *overview_selected_remedy(const struct view *v);
-/* Moves the cursor to a problem that was not listed at the last call. Keys that act on the selected
- * row are then refused for a moment (table_cursor_has_jumped). */
-void overview_select_new_problem(struct view *v);
 /* Enlarges the chart, or selects the next series that the cluster can supply. After the last, the
  * chart shrinks again. */
 void overview_chart_next_series(struct view *v);

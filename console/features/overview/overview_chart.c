@@ -29,7 +29,7 @@ static const struct {
 
 static enum series_kind shown_kind(const struct view *v)
 {
-    enum series_kind kind = (enum series_kind)v->overview.series;
+    enum series_kind kind = (enum series_kind)overview_state(v)->series;
     return cluster_series_has(v->model, kind) ? kind : SERIES_RECORDS_IN;
 }
 
@@ -44,20 +44,21 @@ static enum series_kind kind_after(const struct model *m, enum series_kind kind)
 void overview_chart_next_series(struct view *v)
 {
     enum series_kind next =
-        v->overview.is_enlarged ? kind_after(v->model, shown_kind(v)) : SERIES_RECORDS_IN;
-    v->overview.is_enlarged = !v->overview.is_enlarged || next != SERIES_RECORDS_IN;
-    v->overview.series = (int)next;
+        overview_state(v)->is_enlarged ? kind_after(v->model, shown_kind(v)) : SERIES_RECORDS_IN;
+    overview_state(v)->is_enlarged = !overview_state(v)->is_enlarged || next != SERIES_RECORDS_IN;
+    overview_state(v)->series = (int)next;
 }
 
 /* Until the operator chooses, the span is the longest that the values fill. */
 int64_t overview_chart_span_ms(const struct view *v)
 {
-    if (v->overview.span_ms != 0) {
-        return v->overview.span_ms;
+    if (overview_state(v)->span_ms != 0) {
+        return overview_state(v)->span_ms;
     }
     struct series_points points;
     cluster_series_list(v->model, SERIES_RECORDS_IN, MAX_DEFAULT_SPAN_MS, &points);
-    int64_t from_ms = MAX(points.count > 0 ? points.times_ms[0] : INT64_MAX, v->overview.from_ms);
+    int64_t from_ms =
+        MAX(points.count > 0 ? points.times_ms[0] : INT64_MAX, v->scope.events.from_ms);
     int64_t covered_ms = model_now_ms(v->model) - MIN(from_ms, model_now_ms(v->model));
     return MIN(chart_fit_span_ms(covered_ms), MAX_DEFAULT_SPAN_MS);
 }
@@ -72,7 +73,7 @@ bool overview_chart_step_span(struct view *v, int step)
     if (at < 0 || at >= count) {
         return false;
     }
-    v->overview.span_ms = spans_ms[at];
+    overview_state(v)->span_ms = spans_ms[at];
     view_reload(v); /* The events depend on the span. */
     return true;
 }
@@ -90,9 +91,9 @@ static int draw_key(struct screen *s, int row, int end, const char *key, const c
 static int draw_keys(const struct view *v, struct screen *s, struct area line, int64_t span_ms)
 {
     char others[TEXT_MAX] = "";
-    text_add(others, "%s", v->overview.is_enlarged ? "" : "enlarge");
+    text_add(others, "%s", overview_state(v)->is_enlarged ? "" : "enlarge");
     for (enum series_kind kind = kind_after(v->model, shown_kind(v));
-         v->overview.is_enlarged && kind != SERIES_RECORDS_IN &&
+         overview_state(v)->is_enlarged && kind != SERIES_RECORDS_IN &&
          (others[0] == '\0' || line.columns >= OVERVIEW_WIDE_COLUMNS);
          kind = kind_after(v->model, kind)) {
         text_add(others, "%s%s", others[0] != '\0' ? ", " : "", kinds[kind].label);
@@ -170,7 +171,7 @@ static void draw_series(const struct view *v, struct screen *s, struct area area
                           .format = kinds[kind].format,
                           .style = STYLE_METER,
                           .span_ms = panel.span_ms,
-                          .lacks_axes = !panel.boxed && !v->overview.is_enlarged,
+                          .lacks_axes = !panel.boxed && !overview_state(v)->is_enlarged,
                           .shows_peaks = !series_is_rate(kind),
                           .marks = marks,
                           .mark_count = list_marks(v, &arena, marks)};

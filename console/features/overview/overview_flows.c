@@ -11,8 +11,9 @@
 #include "console/core/snapshot/topic_usage.h"
 #include "console/core/snapshot/totals.h"
 #include "console/core/term/panel.h"
-#include "console/features/groups/group_detail.h"
+#include "console/features/groups/groups.h"
 #include "console/features/overview/overview_internal.h"
+#include "console/features/topics/topics.h"
 
 enum {
     MAX_FLOW_LINES = 4,   /* Of one topic. Its page lists all writers and readers. */
@@ -205,7 +206,7 @@ void overview_load_flows(struct view *v, struct overview *o)
         struct overview_line *l = arena_alloc(&v->arena, sizeof *l);
         l->flow = &flows[order[i]];
         l->topic = l->flow->topic->name;
-        l->opens = VIEW_PARTITION;
+        l->opens = view_named("partition");
         describe_flow(l->flow, l->cause.what);
         table_add(&v->table, (struct row){{l->topic, OVERVIEW_FLOW_ROW}, l, v->model});
     }

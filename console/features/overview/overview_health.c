@@ -101,8 +101,8 @@ static int draw_keys(const struct overview_line *l, struct screen *s, int row, i
     if (l->remedy.label[0] != '\0') {
         at = draw_key(s, row, at, INPUT_REMEDY, l->remedy.label, selected);
     }
-    if (l->opens != view_id_of(&view_overview)) {
-        at = draw_key(s, row, at, INPUT_OPEN, view_ops_of(l->opens)->name, selected);
+    if (l->opens->object != &object_cluster) {
+        at = draw_key(s, row, at, INPUT_OPEN, l->opens->name, selected);
     }
     return end - at;
 }

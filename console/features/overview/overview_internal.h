@@ -20,7 +20,7 @@ struct overview_line {
     /* Lines other than causes have only texts, and the reason MODEL_REASON_NONE. */
     struct model_cause cause;
     bool is_total;
-    enum view_id opens;
+    const struct view_ops *opens;
     struct overview_remedy remedy;
     const struct model_partition *partition; /* The hot partition, or NULL. */
     const struct overview_flow *flow;        /* NULL, like `topic`, unless the row is a flow. */
@@ -57,6 +57,19 @@ struct overview {
     struct overview_ranking marks;
     struct overview_ranking events;
 };
+
+/* Stored in view.state. The chart and the events omit what precedes view.scope.events.from_ms. */
+struct overview_state {
+    bool is_enlarged; /* The chart shows one series in place of the strip. */
+    int series;       /* An enum series_kind. */
+    int64_t span_ms;  /* The chart's time; 0 until the operator chooses one. */
+    struct marks known_problems;
+};
+
+static inline struct overview_state *overview_state(const struct view *v)
+{
+    return v->state;
+}
 
 void overview_draw(struct view *v, struct screen *s, struct area area);
 /* Returns false for a line that only informs, such as a group that is catching up. */

@@ -71,7 +71,7 @@ static struct band chart_band(const struct view *v, struct area area, bool boxed
     if (v->model->series == NULL && v->model->spark_count == 0) {
         return (struct band){0};
     }
-    if (v->overview.is_enlarged) {
+    if (overview_state(v)->is_enlarged) {
         int rows = MIN(MIN_CHART_ROWS + boxed, area.rows / 2);
         int health_rows = overview_measure_health(v, area, boxed).usual;
         rows = MAX(rows, (area.rows - health_rows) / 2);
@@ -115,7 +115,7 @@ void overview_draw(struct view *v, struct screen *s, struct area area)
         bands[EVENTS].min_rows = frame + 1;
     }
     bands[EVENTS].most_rows = boxed ? area.rows : frame + o->events.count;
-    enum band_id chosen = v->overview.is_enlarged                                        ? CHART
+    enum band_id chosen = overview_state(v)->is_enlarged                                 ? CHART
                           : selected != NULL && selected->id.number == OVERVIEW_FLOW_ROW ? FLOWS
                                                                                          : TOTALS;
     bands[HEALTH] = health_band(v, area, boxed, chosen == TOTALS ? 0 : bands[chosen].min_rows);

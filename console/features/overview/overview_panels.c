@@ -8,7 +8,9 @@
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
 #include "console/core/text/summary_fields.h"
+#include "console/features/brokers/brokers.h"
 #include "console/features/overview/overview_internal.h"
+#include "console/features/overview/screens.h"
 
 enum { LIST_GAP_CELLS = 4 };
 

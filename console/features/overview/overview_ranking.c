@@ -52,7 +52,7 @@ static void rank_events(const struct view *v, struct overview *o)
     struct timeline_cursor cursor = {0};
     for (const struct model_event *e; (e = timeline_next(v->model, &cursor)) != NULL &&
                                       model_age_ms(v->model, e->at_ms) <= DAY_MS &&
-                                      e->at_ms >= v->overview.from_ms;) {
+                                      e->at_ms >= v->scope.events.from_ms;) {
         int score = 2 * (model_age_ms(v->model, e->at_ms) <= recent_ms) + overview_is_incident(e);
         if (score > 0 && !timeline_is_access(e)) {
             overview_rank(&o->marks, e, score);

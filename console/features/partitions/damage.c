@@ -1,7 +1,9 @@
 /* The damage view: one row for each damaged range of each replica. */
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
+#include "console/features/partitions/screens.h"
 
 DEFINE_STYLE(style_state, struct damaged_range,
              it->state == DAMAGE_REPAIRING ? STYLE_WARNING : STYLE_CRITICAL)
@@ -63,10 +65,13 @@ static void head(const struct view *v, struct view_head *h)
 
 DEFINE_ROW_TEST(is_unrepairable, void, damage_reason(it) == MODEL_REASON_UNREPAIRABLE)
 
+const struct object_kind object_damage = {};
+
 const struct view_ops view_damage = {
     .name = "damage",
-    .rows = OBJECT_DAMAGE,
-    .tab = VIEW_LOG_DIRS,
+    .position = 290,
+    .rows = &object_damage,
+    .tab = "log-dirs",
     .fields = &damaged_range_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
@@ -74,4 +79,5 @@ const struct view_ops view_damage = {
     .load = load,
     .head = head,
     .has_problem = is_unrepairable,
+    LISTING(.needs = NEEDS_ALL_BROKERS | NEEDS_DAMAGE),
 };

@@ -1,11 +1,20 @@
 #include "console/core/app/options.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/feature.h"
+#include "console/core/snapshot/storage/damage.h"
+#include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/partitions/commands.h"
+#include "console/features/partitions/key_session.h"
 #include "console/features/partitions/kinds.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/records/records.h"
 
 static const struct command_noun nouns[] = {
     {"partition", "leaders and replicas", .position = 50},
@@ -129,8 +138,157 @@ static const struct action_ops *const actions[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+static const struct model_partition *find_partition(const struct object *o)
+{
+    return model_find_partition(o->view->model, o->name, (int32_t)o->number);
+}
+
+static const char *require_reassignment(const struct object *o)
+{
+    const struct model_partition *p = find_partition(o);
+    return p != NULL && model_is_reassigning(p) ? NULL : "no reassignment in progress";
+}
+
+/* Lists the replicas that the view suggests, or else the current ones. */
+static const char *format_reassign(struct arena *arena, const struct object *o)
+{
+    char brokers[TEXT_MAX] = "";
+    const struct view_ops *ops = o->view->ops;
+    const struct model_partition *p = find_partition(o);
+    bool is_suggested = ops->suggest_replicas != NULL && ops->suggest_replicas(o->row, brokers);
+    for (int i = 0; !is_suggested && p != NULL && i < p->replica_count; i++) {
+        if (!p->replicas[i].removing) {
+            text_add(brokers, "%s%d", brokers[0] != '\0' ? "," : "", (int)p->replicas[i].broker);
+        }
+    }
+    return arena_printf(arena, "partition reassign %s %s",
+                        command_quote(arena, object_spell(arena, o)), brokers);
+}
+
+static const char *format_dir_move_to(struct arena *arena, const struct object *o, const char *to)
+{
+    return arena_printf(arena, "partition reassign %s %d --dir %s",
+                        command_quote(arena, object_spell(arena, o)), (int)o->view->scope.broker,
+                        command_quote(arena, to));
+}
+
+static const char *format_dir_move(struct arena *arena, const struct object *o)
+{
+    const struct model_broker *b = o->row->owner;
+    const struct model_dir *to =
+        model_emptiest_dir(b, model_find_dir(b, o->view->scope.directory), NULL);
+    return format_dir_move_to(arena, o, to != NULL ? to->path : "");
+}
+
+static const char *format_dir_cancel(struct arena *arena, const struct object *o)
+{
+    return format_dir_move_to(arena, o, "cancel");
+}
+
+static const char *format_move_leaders(struct arena *arena, const struct object *o)
+{
+    const struct pair_totals *t = o->row->item;
+    return arena_printf(arena, "broker evacuate --no-maintenance %d %s", (int)t->pair.leader,
+                        t->pair.follower == MODEL_NO_BROKER ? "" : TEXT_NUMBER(t->pair.follower));
+}
+
+/* Without an argument, the command takes the marked rows. */
+static const char *format_unclean(struct arena *arena, const struct object *o)
+{
+    return arena_printf(arena, "partition elect --unclean %s",
+                        o->name == NULL ? "" : command_quote(arena, object_spell(arena, o)));
+}
+
+static const char *format_skip_damage(struct arena *arena, const struct object *o)
+{
+    const struct damaged_range *r = o->row->item;
+    return arena_printf(arena, "partition skip-damage %s:%d %lld", command_quote(arena, r->topic),
+                        (int)r->partition, (long long)r->first_offset);
+}
+
+static const char *require_leader(const struct object *o)
+{
+    const struct model_partition *p = find_partition(o);
+    return p != NULL && p->leader != MODEL_NO_BROKER ? NULL : "it has no leader";
+}
+
+static void open_leader(struct ui *ui, const struct object *o)
+{
+    view_stack_push(ui, &(struct view_target){&view_partitions, .broker = find_partition(o)->leader,
+                                              .is_leader_only = true});
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_partition), "move the leader", "partition elect {id} --to ", INPUT_PICK_LEADER,
+     .run = leader_picker_open, .position = 10},
+    {KINDS(&object_partition), "move the replicas", "partition reassign {id} ", INPUT_MOVE,
+     .format = format_reassign},
+    {KINDS(&object_partition), "cancel the reassignment", "partition reassign {id} cancel",
+     INPUT_CANCEL, .find_obstacle = require_reassignment},
+
+    {KINDS(&object_topic, &object_partition, &object_cluster, &object_broker),
+     "elect preferred leaders", "partition elect", INPUT_ELECT, .takes_marks = true,
+     .run = action_dialog_elect, .position = 70},
+    {KINDS(&object_partition), "elect an unclean leader", "partition elect --unclean",
+     .takes_marks = true, .format = format_unclean},
+    {KINDS(&object_broker_pair), "move the leaders of these partitions",
+     "broker evacuate --no-maintenance {number}", INPUT_MOVE, .format = format_move_leaders},
+    {KINDS(&object_broker_pair), "evacuate the leader for maintenance", "broker evacuate {number}",
+     INPUT_PICK_LEADER, .hint = "evacuate"},
+    {KINDS(&object_broker_pair), "return its leaders", .line = "broker return-leaders {number}"},
+    {KINDS(&object_broker_pair), "balance the leaders by traffic",
+     "cluster balance-leaders traffic", .input = INPUT_EDIT, .hint = "balance"},
+    {KINDS(&object_broker_pair), "balance the leaders by count", .line = "cluster balance-leaders"},
+
+    {KINDS(&object_replica), "move to another directory", "partition reassign {id} {number} --dir ",
+     INPUT_MOVE, .format = format_dir_move, .position = 640},
+    {KINDS(&object_replica), "cancel the move", "partition reassign {id} {number} --dir cancel",
+     INPUT_CANCEL, .format = format_dir_cancel},
+
+    {KINDS(&object_directory, &object_cluster), "list damaged ranges", "partition list --damage",
+     .needs_barnabas = true, .position = 690},
+
+    {KINDS(&object_damage), "skip the damaged range", "partition skip-damage {id}", INPUT_DELETE,
+     .format = format_skip_damage, .hint = "skip", .position = 710},
+    {KINDS(&object_topic, &object_partition, &object_replica, &object_record_list),
+     "show who writes and reads the topic", .line = "topic describe --flow {name}"},
+    {KINDS(&object_partition), "open the leader's page", .run = open_leader,
+     .find_obstacle = require_leader},
+
+    {KINDS(&object_cluster, &object_broker), "balance the cluster's leaders",
+     .line = "cluster balance-leaders", .position = 950},
+    {KINDS(&object_cluster, &object_broker), "balance the leaders by traffic",
+     .line = "cluster balance-leaders traffic"},
+    {KINDS(&object_cluster, &object_broker), "rebalance the cluster's disk usage",
+     .line = "cluster rebalance"},
+    {KINDS(&object_cluster, &object_partition), "throttle replication",
+     .line = "cluster throttle "},
+
+    {KINDS(&object_cluster), "acknowledge the losses", "cluster acknowledge-losses",
+     .needs_barnabas = true, .position = 1080},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views =
+        VIEWS(&view_partitions, &view_reassignments, &view_damage, &view_partition, &view_leaders),
+    .tabs = TABS({"Partitions", INPUT_VIEW_4, .view = &view_partitions},
+                 {"Leaders", INPUT_VIEW_6, .view = &view_leaders}),
+    .subtabs = SUBTABS({"Topics", 10, "Flow", .view = &view_partition},
+                       {"Topics", 20, "Partitions", .view = &view_partitions},
+                       {"Brokers", 10, "Leaders", &view_partitions, .is_leader_only = true},
+                       {"Brokers", 20, "Partitions", .view = &view_partitions},
+                       {"Cluster", 20, "Moves", .view = &view_reassignments}),
+    .menu = menu,
+    .task = &key_session_task,
+    .bundle = BUNDLE_LISTINGS({"partitions.json", "partition list", false},
+                              {"reassignments.json", "partition list --reassignments", false},
+                              {"damage.json", "partition list --damage", true}),
+};
+
 const struct feature feature_partitions = {
     .name = "partitions",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

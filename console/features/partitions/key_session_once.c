@@ -3,7 +3,6 @@
 
 #include "console/client/admin_client.h"
 #include "console/core/poller/session.h"
-#include "console/features/records/scan/scanner.h"
 
 struct single_sample {
     struct session session;

@@ -1,12 +1,14 @@
 /* The leader map. Each row of the view's table is one cell of the map, so filters, the mouse and
  * the shell work as in any list. The table starts with the worst cell, where the cursor begins.
  * The first cell of each line of the map stands for all partitions of that leader. */
+#include "console/core/app/output/listing.h"
 #include "console/core/health/broker_slowness.h"
 #include "console/core/health/follower_lag.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/term/panel.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
+#include "console/features/partitions/screens.h"
 
 enum {
     MAX_UNRANKED_BROKERS = 5, /* These fit in 80 columns, so they keep the order of their ids. */
@@ -210,7 +212,7 @@ static struct place find_place(const struct grid *g, size_t index)
 }
 
 /* Selects the cell in the key's direction that is nearest to where the key aims. */
-static bool move_cursor(struct view *v, int key)
+static bool move_cursor(UNUSED struct ui *ui, struct view *v, int key)
 {
     struct table *t = &v->table;
     const int steps[INPUT_COUNT] = {[INPUT_DOWN] = 1,
@@ -430,8 +432,8 @@ static void fit_grid(struct grid *g, struct area area)
 static bool open_cell(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
     const struct pair_totals *t = row->item;
-    *to = has_follower(t) ? VIEW_TARGET(VIEW_PARTITIONS, .has_pair = true, .pair = t->pair)
-                          : (struct view_target){VIEW_PARTITIONS, .broker = t->pair.leader,
+    *to = has_follower(t) ? VIEW_TARGET(&view_partitions, .has_pair = true, .pair = t->pair)
+                          : (struct view_target){&view_partitions, .broker = t->pair.leader,
                                                  .is_leader_only = true};
     return true;
 }
@@ -440,7 +442,7 @@ static void draw_partitions(const struct view *v, struct screen *s, struct area 
 {
     struct view_target to;
     open_cell(v, table_selected(&v->table), &to);
-    struct view *list = view_new_pane(v, &view_partitions, &to);
+    struct view *list = view_new_pane(v, &to);
     table_draw_in(&list->table, s, area, TABLE_PLAIN_TITLES);
     view_free(list);
 }
@@ -497,9 +499,13 @@ static void draw(struct view *v, struct screen *s, struct area area)
     }
 }
 
+/* Its name is a description, and its number the leader. The row has its pair_totals. */
+const struct object_kind object_broker_pair = {};
+
 const struct view_ops view_leaders = {
     .name = "leaders",
-    .rows = OBJECT_BROKER_PAIR,
+    .position = 400,
+    .rows = &object_broker_pair,
     .fields = &pair_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
@@ -507,6 +513,7 @@ const struct view_ops view_leaders = {
     .has_problem = has_problem,
     .cause_kind = CAUSE_LINK,
     .open = open_cell,
-    .move_cursor = move_cursor,
+    .handle_key = move_cursor,
     .draw = draw,
+    LISTING(.needs = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS, .shell_parts = 1u << MODEL_QUORUM),
 };

@@ -1,16 +1,21 @@
 /* The writers and readers of a topic or of one partition. Below them, a topic has the diagnosis of
  * a reader, and a partition its most frequent keys and its replicas. */
 
-#include "console/features/partitions/partition_detail.h"
-
+#include "console/base/json_strings.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
+#include "console/core/app/output/print_view_once.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
 #include "console/core/views/view.h"
-#include "console/features/groups/group_detail.h"
+#include "console/features/clients/clients.h"
+#include "console/features/groups/groups.h"
+#include "console/features/partitions/key_session.h"
 #include "console/features/partitions/replicas.h"
+#include "console/features/partitions/screens.h"
 
 /* A writer or a reader. */
 struct participant {
@@ -223,10 +228,16 @@ static void add_groups(struct view *v, struct participants *all)
     }
 }
 
+/* Returns the latest sample, which key_session.h stores in the view, or NULL. */
+static const struct key_summary *find_keys(const struct view *v)
+{
+    return v->model->is_recorded ? NULL : v->state;
+}
+
 /* Divides the partition's rate among the producer ids of the sampled records. */
 static void add_producers(struct view *v, const struct model_partition *p, struct participants *all)
 {
-    const struct key_summary *sample = view_key_summary(v);
+    const struct key_summary *sample = find_keys(v);
     for (int i = 0; sample != NULL && i < sample->producers.count; i++) {
         const struct key_count *producer = &sample->producers.top[i];
         double share = (double)producer->records / (double)sample->records;
@@ -369,7 +380,7 @@ static void header_line(const struct view *v, struct view_head *h)
     const struct model_partition *p = partition_of(v);
     const struct model_clients *clients = clients_of(v->model);
     if (is_whole_topic(v)) {
-        view_partitions.head(v, h); /* It names the topic's mirror and connectors. */
+        view_extend_head(&view_partitions, v, h);
         return;
     }
     char *line = view_head_line(h, STYLE_NORMAL);
@@ -396,24 +407,24 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 {
     const struct participant *p = row->item;
     if (p->folded_count > 0) {
-        *to = VIEW_TARGET(p->writes ? VIEW_CLIENTS : VIEW_GROUPS, .topic = v->scope.topic,
-                          .partition = ANY_PARTITION,
+        *to = VIEW_TARGET(p->writes ? view_named("clients") : view_named("groups"),
+                          .topic = v->scope.topic, .partition = ANY_PARTITION,
                           .reason = p->writes ? MODEL_REASON_NONE : MODEL_REASON_GROUP_IDLE);
         return true;
     }
     if (p->client != NULL && p->client->user != NULL) {
-        to->id = VIEW_CLIENT;
+        to->ops = view_named("client");
         to->client = p->client->key;
         return true;
     }
-    to->id = VIEW_GROUP;
+    to->ops = view_named("group");
     to->group = p->group;
     return p->group != NULL;
 }
 
 static void identify_row(struct object *o)
 {
-    o->kind = participant_of(o->row)->progress.group != NULL ? OBJECT_GROUP : o->kind;
+    o->kind = participant_of(o->row)->progress.group != NULL ? &object_group : o->kind;
 }
 
 static struct view_quota quota_of(UNUSED const struct view *v, const struct row *row)
@@ -423,21 +434,6 @@ static struct view_quota quota_of(UNUSED const struct view *v, const struct row 
                                              participant_of(row)->writes ? CLIENT_BYTES_IN
                                                                          : CLIENT_BYTES_OUT};
 }
-
-const struct view_ops view_partition = {
-    .name = "partition",
-    .rows = OBJECT_CLIENT,
-    .object = OBJECT_PARTITION,
-    .identify_row = identify_row,
-    .pane = PANE_PARTITION,
-    VIEW_COLUMNS(columns),
-    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS |
-             1u << MODEL_MEMBERS,
-    .load = load,
-    .open = open_row,
-    .head = header_line,
-    .quota = quota_of,
-};
 
 static void key_value(const struct row *row, struct cell *c)
 {
@@ -476,19 +472,32 @@ static void load_keys(struct table *t, const struct key_summary *sample)
     table_end(t);
 }
 
-void partition_print_keys(const struct view *v, FILE *to)
+static void sample_keys(struct view *v, const struct options *o)
 {
+    if (!is_whole_topic(v)) {
+        v->state =
+            key_session_sample_once(&o->target, v->scope.topic, v->scope.partition, o->timeout_ms);
+    }
+}
+
+static void print_with_keys(struct view *v, FILE *to)
+{
+    const struct key_summary *keys = v->state;
     struct table t;
-    fprintf(to, "\nmost frequent keys in %s recent records%s%s\n", TEXT_NUMBER(v->keys->records),
-            v->keys->problem[0] != '\0' ? "; " : "", TEXT_SAFE(v->keys->problem));
-    load_keys(&t, v->keys);
+    print_view_table(v, to);
+    if (keys == NULL) {
+        return;
+    }
+    fprintf(to, "\nmost frequent keys in %s recent records%s%s\n", TEXT_NUMBER(keys->records),
+            keys->problem[0] != '\0' ? "; " : "", TEXT_SAFE(keys->problem));
+    load_keys(&t, keys);
     table_print(&t, to);
     table_free(&t);
 }
 
 static void draw_keys(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
-    const struct key_summary *sample = view_key_summary(v);
+    const struct key_summary *sample = find_keys(v);
     char note[TEXT_MAX] = "";
     struct panel_frame frame = {"Most frequent keys", note, STYLE_DIM, boxed};
     if (sample == NULL || sample->records == 0) {
@@ -535,7 +544,8 @@ static int draw_diagnosis(const struct view *v, struct screen *s, struct area bo
     return rows;
 }
 
-int partition_draw_details(const struct view *v, struct screen *s, struct area body)
+static int draw_pane(const struct view *v, UNUSED const struct row *row, struct screen *s,
+                     struct area body)
 {
     enum { MIN_TABLE_ROWS = 3, MIN_KEY_ROWS = 4 };
     const struct model_partition *p = partition_of(v);
@@ -563,3 +573,36 @@ int partition_draw_details(const struct view *v, struct screen *s, struct area b
     }
     return key_rows + replica_rows;
 }
+
+static json_t *flow_json(const struct view *v)
+{
+    json_t *document = clients_json(v);
+    json_object_set_new(document, "groups",
+                        json_of_rows(v->model, VIEW_TARGET(&view_groups, .topic = v->scope.topic)));
+    return document;
+}
+
+static void free_keys(struct view *v)
+{
+    mem_free(v->state);
+}
+
+const struct view_ops view_partition = {
+    .name = "partition",
+    .position = 320,
+    .rows = &object_client,
+    .object = &object_partition,
+    .identify_row = identify_row,
+    .pane = draw_pane,
+    VIEW_COLUMNS(columns),
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS |
+             1u << MODEL_MEMBERS,
+    .load = load,
+    .open = open_row,
+    .head = header_line,
+    .quota = quota_of,
+    .destroy = free_keys,
+    LISTING(.needs = NEEDS_PARTITIONS | NEEDS_GROUPS, .shows_group_status = true,
+            .read = sample_keys, .print = print_with_keys, .json = flow_json,
+            .csv_fields = &client_fields, .csv_lists = {"clients"}),
+};

@@ -1,12 +1,13 @@
+#include "console/core/app/output/listing.h"
+#include "console/core/app/output/print_view_once.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/tiering.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
-#include "console/features/connect/facts.h"
-#include "console/features/mirror/mirrors.h"
 #include "console/features/partitions/replicas.h"
+#include "console/features/partitions/screens.h"
 
 enum { RATE_RANK = 5, KEPT_RATE_RANK = 3 };
 
@@ -171,22 +172,6 @@ static const struct model_offset *group_offset(const struct view *v, const struc
     return model_blocked_offset(v->model, row->item);
 }
 
-static void head(const struct view *v, struct view_head *out)
-{
-    const struct model_part *part = &v->model->parts[MODEL_CONNECT];
-    if (v->scope.topic != NULL) {
-        mirrors_describe_topic(v->model, model_find_topic(v->model, v->scope.topic), out);
-    }
-    if (v->scope.topic != NULL && connect_is_polled(v->model)) {
-        const char *users = connect_describe_topic(v->model, v->scope.topic, TEXT_BUFFER);
-        view_head_text(out, STYLE_NORMAL,
-                       users[0] == '\0' ? NULL : TEXT_FORMAT("connectors: %s", users));
-        view_head_text(
-            out, STYLE_DIM,
-            part->error == NULL ? NULL : TEXT_FORMAT("connectors may be missing: %s", part->error));
-    }
-}
-
 static struct row_rank rank_row(const struct row *row)
 {
     const struct model_partition *p = row->item;
@@ -199,18 +184,53 @@ static struct row_rank rank_row(const struct row *row)
                              p->bytes_out_per_s > 0 ? MAX(p->rate_milli, 1) : p->rate_milli};
 }
 
+static void poll_overrides(struct view_poll *p)
+{
+    if (p->target->shows_details) {
+        p->scope->parts |= 1u << MODEL_SETTINGS;
+        poll_scope_add_settings(p->scope, p->target->topic, p->target->broker);
+    }
+}
+
+static void print_overrides(const struct model_settings *s, FILE *to)
+{
+    int count = 0;
+    fprintf(to, "config overrides:");
+    for (int i = 0; s != NULL && i < s->count; i++) {
+        if (s->settings[i].set) {
+            const char *value = s->settings[i].value;
+            fprintf(to, "\n  %s=", TEXT_SAFE(s->settings[i].name));
+            fputs(value == NULL ? "(hidden)" : TEXT_SAFE(value), to);
+            count++;
+        }
+    }
+    fprintf(to, "%s\n\n", s == NULL || s->read_ms == 0 ? " unknown" : count == 0 ? " none" : "");
+}
+
+static void print_partitions(struct view *v, FILE *to)
+{
+    if (v->scope.shows_details) {
+        print_overrides(model_find_settings(v->model, v->scope.topic, MODEL_NO_BROKER), to);
+    }
+    print_view_table(v, to);
+}
+
 const struct view_ops view_partitions = {
     .name = "partitions",
-    .rows = OBJECT_PARTITION,
-    .pane = PANE_REPLICAS,
+    .position = 40,
+    .is_kept = true,
+    .rows = &object_partition,
+    .pane = replicas_pane,
     .fields = &partition_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
     .load = load,
-    .head = head,
     .group_offset = group_offset,
     .has_problem = has_problem,
     .rank = rank_row,
     .cause_kind = CAUSE_PARTITION,
-    .opens = VIEW_PARTITION,
+    .opens = "partition",
+    /* Without a controller, the states of the partitions are out of date. */
+    LISTING(.needs = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS, .shell_parts = 1u << MODEL_QUORUM,
+            .poll = poll_overrides, .print = print_partitions),
 };

@@ -1,11 +1,13 @@
 /* The reassignments view: progress, copy rate and estimated time left for each moving partition. */
 
+#include "console/core/app/output/listing.h"
 #include "console/core/health/condition_causes.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/tiering.h"
 #include "console/core/term/column.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
+#include "console/features/partitions/screens.h"
 
 enum { METER_CELLS = 10 };
 
@@ -164,13 +166,16 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_reassignments = {
     .name = "reassignments",
-    .rows = OBJECT_PARTITION,
+    .position = 80,
+    .is_kept = true,
+    .rows = &object_partition,
     .fields = &reassignment_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS |
              1u << MODEL_CONFIGS | 1u << MODEL_SETTINGS | 1u << MODEL_REASSIGNMENTS,
     .rows_from = MODEL_REASSIGNMENTS,
     .load = load,
-    .opens = VIEW_PARTITIONS,
+    .opens = "partitions",
     .head = header_line,
+    LISTING(.needs = NEEDS_LIVE_BROKERS, .polls_broker_settings = true),
 };

@@ -7,6 +7,7 @@
 #include "console/core/snapshot/totals.h"
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/short_names.h"
 #include "console/core/views/view.h"
 
@@ -261,4 +262,22 @@ void replicas_draw(const struct model *m, const struct model_partition *p, int32
     table_draw_in(&t, s, short_names_draw_panel(m, s, area, frame),
                   TABLE_PLAIN_TITLES | (cursor == NULL ? 0 : TABLE_CURSOR));
     table_free(&t);
+}
+
+int replicas_draw_pane(const struct view *v, const struct model_partition *p, int32_t picked,
+                       struct screen *s, struct area body)
+{
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int wanted = MIN(MAX(p->replica_count, 3) + 2 + boxed, body.rows);
+    if (picked == MODEL_NO_BROKER && body.rows - wanted < PANE_MIN_TABLE_ROWS) {
+        return 0;
+    }
+    int rows = MAX(wanted, body.rows - (int)v->table.row_count - 2);
+    replicas_draw(v->model, p, picked, s, pane_fitted_rows(body, rows, wanted), boxed);
+    return rows;
+}
+
+int replicas_pane(const struct view *v, const struct row *row, struct screen *s, struct area body)
+{
+    return row != NULL ? replicas_draw_pane(v, row->item, MODEL_NO_BROKER, s, body) : 0;
 }

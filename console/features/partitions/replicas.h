@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/base/prelude.h"
-#include "console/core/term/screen.h"
+#include "console/core/views/view.h"
 
 struct cell;
 struct model;
@@ -15,6 +15,10 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
  * leader picker, with its cursor on that broker. */
 void replicas_draw(const struct model *m, const struct model_partition *p, int32_t picked,
                    struct screen *s, struct area area, bool boxed);
+/* Draws that panel below the table of `v`, and returns the number of rows used. */
+int replicas_draw_pane(const struct view *v, const struct model_partition *p, int32_t picked,
+                       struct screen *s, struct area body);
+view_pane replicas_pane;
 /* Returns true if `r` is an in-sync follower on a broker that responds. */
 bool replica_can_lead(const struct model *m, const struct model_partition *p,
                       const struct model_replica *r);

@@ -21,7 +21,7 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
-#include "console/core/app/output/print_view_once.h"
+#include "console/core/app/output/poll_once.h"
 #include "console/core/snapshot/security.h"
 #include "console/features/provision/commands.h"
 #include "console/features/provision/random_text.h"

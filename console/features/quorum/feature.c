@@ -1,7 +1,11 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/quorum/kinds.h"
+#include "console/features/quorum/screens.h"
 
 static const struct command_noun nouns[] = {
     {"quorum", "the controllers", .position = 170},
@@ -32,8 +36,27 @@ static const struct action_ops *const actions[] = {
 
 static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
 
+static const struct row_action menu[] = {
+    {KINDS(&object_quorum_node), "add it as a voter", "quorum add-voter {id} ",
+     .input = INPUT_CREATE, .hint = "add voter", .position = 880},
+    {KINDS(&object_quorum_node), "remove the voter", "quorum remove-voter {id}",
+     .input = INPUT_DELETE, .hint = "remove"},
+    {KINDS(&object_quorum_node), "unregister the controller",
+     .line = "broker unregister --controller {id}"},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_quorum),
+    .tabs = TABS({"Cluster", INPUT_VIEW_9, .view = &view_quorum}),
+    .subtabs = SUBTABS({"Cluster", 10, "Quorum", .view = &view_quorum}),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"quorum.json", "quorum describe", false}),
+};
+
 const struct feature feature_quorum = {
     .name = "quorum",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

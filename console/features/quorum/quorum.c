@@ -1,9 +1,12 @@
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/health/broker_slowness.h"
 #include "console/core/health/health.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
+#include "console/features/quorum/screens.h"
 
 static void role_value(const struct row *row, struct cell *c)
 {
@@ -68,13 +71,24 @@ static void header_line(const struct view *v, struct view_head *h)
     }
 }
 
+static struct json_t *quorum_json(const struct view *v)
+{
+    return json_of_struct(&quorum_fields, v->model, v->model, &v->model->quorum);
+}
+
+const struct object_kind object_quorum_node = {.number = NUMBER_BROKER,
+                                               .base = &object_with_events};
+
 const struct view_ops view_quorum = {
     .name = "quorum",
-    .rows = OBJECT_QUORUM_NODE,
+    .position = 60,
+    .is_kept = true,
+    .rows = &object_quorum_node,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_QUORUM,
     .rows_from = MODEL_QUORUM,
     .load = load,
     .has_problem = has_problem,
     .head = header_line,
+    LISTING(.json = quorum_json, .csv_fields = &voter_fields, .csv_lists = {"voters", "observers"}),
 };

@@ -2,9 +2,17 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/records/commands.h"
 #include "console/features/records/commands/record_options.h"
+#include "console/features/records/screens.h"
+#include "console/features/records/screens/messages.h"
+#include "console/features/records/screens/record_commands.h"
+#include "console/features/records/screens/record_session.h"
 
 static const struct command commands[] = {
     {"topic describe --schema", "TOPIC[-PARTITION] [OFFSET]",
@@ -15,7 +23,7 @@ static const struct command commands[] = {
      "print or search the records of topics, or of a pattern such as 'orders.*'; exits with 1 if "
      "part of the range was not read",
      .run = topic_consume_run, .shared_parameters = record_options_parameters,
-     .prompt = prompt_options_consume,
+     .prompt = record_commands_consume,
      .options =
          "from to partition key value header text jq columns follow limit committed uncommitted "
          "idle-timeout as-group confirm auto-create key-separator no-decode " RECORD_PROTO_OPTIONS,
@@ -51,7 +59,7 @@ static const struct command commands[] = {
      .prompt = record_commands_search, .position = 30},
     {"produce", "TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE",
      "preview and produce a record; the rest of the line is its value",
-     .prompt = record_commands_produce, .prompt_view = &view_message, .access = COMMAND_WRITES},
+     .prompt = record_commands_produce, .prompt_view = &view_draft, .access = COMMAND_WRITES},
     {"republish", "[TOPIC[-PARTITION]]", "preview and produce a copy of the selected record",
      .prompt = record_commands_republish, .access = COMMAND_WRITES},
     {"confirm", "CLUSTER", "produce the previewed record to a protected cluster",
@@ -85,7 +93,68 @@ static const struct parameter options[] = {
 static const struct feature_grammar grammar = {
     .commands = commands, .aliases = aliases, .options = options};
 
+/* Ends with the destination, so that Ctrl+U erases it. */
+static const char *format_republish(struct arena *arena, const struct object *o)
+{
+    return arena_printf(arena, "republish %s", object_spell(arena, o));
+}
+
+static const char *require_waiting_group(const struct object *o)
+{
+    return messages_find_group(o->view) == NULL ? "open it from a consumer group's page"
+                                                : record_commands_find_obstacle(o);
+}
+
+static const char *format_skip_record(struct arena *arena, const struct object *o)
+{
+    const struct message *m = o->row->item;
+    return arena_printf(arena, "group skip %s %s:%d %" PRId64,
+                        command_quote(arena, messages_find_group(o->view)->group),
+                        command_quote(arena, o->name), (int)m->partition, m->offset);
+}
+
+static bool is_live(const struct view *v)
+{
+    return !v->model->is_recorded;
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_record), "republish", "republish {id} ", .format = format_republish,
+     .find_obstacle = record_commands_find_obstacle, .position = 140},
+    {KINDS(&object_record), "edit as a new record", .input = INPUT_EDIT,
+     .find_obstacle = record_commands_find_obstacle, .run = record_commands_edit_copy},
+    {KINDS(&object_record), "skip it for the group", "group skip {id}", INPUT_DELETE,
+     .format = format_skip_record, .find_obstacle = require_waiting_group, .hint = "skip"},
+    {KINDS(&object_record), "show the record's schemas", "open --schema",
+     .find_obstacle = record_commands_find_obstacle},
+    {KINDS(&object_record_list), "seek to an offset or time", "from ", .input = INPUT_OFFSET,
+     .hint = "seek"},
+    {KINDS(&object_record_list), "show fields and headers as columns", "columns ",
+     INPUT_SWAP_COLUMNS, .format = record_commands_format_columns},
+    {KINDS(&object_record_list), "cancel the search", .input = INPUT_CANCEL,
+     .run = record_commands_cancel, .hint = "stop"},
+    {KINDS(&object_record_list), "copy the records to another topic", .line = "topic copy {name} "},
+    {KINDS(&object_record, &object_draft_record), "switch between text, JSON and hex",
+     .input = INPUT_FORMAT, .takes_marks = true, .run = record_commands_switch_format},
+    {KINDS(&object_topic, &object_partition), "tail the records", "topic tail {id}",
+     .input = INPUT_TAIL},
+    {KINDS(&object_record_list), "tail the whole topic", "topic tail {name}", .input = INPUT_TAIL},
+    {KINDS(&object_topic, &object_partition, &object_record_list), "produce a record",
+     "produce {id} ", .input = INPUT_PRODUCE, .run = record_commands_edit_new},
+    {KINDS(&object_topic, &object_partition, &object_record_list), "search the records",
+     .line = "search "},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_messages, &view_message),
+    .subtabs = SUBTABS({"Topics", 30, "Records", &view_messages, .is_available = is_live}),
+    .menu = menu,
+    .task = &record_session_task,
+};
+
 const struct feature feature_records = {
     .name = "records",
     .grammar = &grammar,
+    .screens = &screens,
 };

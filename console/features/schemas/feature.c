@@ -1,8 +1,11 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/schemas/kinds.h"
 #include "console/features/schemas/registry_session.h"
+#include "console/features/schemas/screens.h"
 
 #define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."
 
@@ -15,18 +18,18 @@ static const struct command commands[] = {
     {"schema list", "[TOPIC]", "list the registry's subjects, or those named after a topic",
      .view = &view_subjects, .run = registry_session_run, .example = "orders"},
     {"schema describe", "SUBJECT", "list a subject's versions and references",
-     .view = &view_subjects, .run = registry_session_run, .example = "orders-value"},
+     .view = &view_versions, .run = registry_session_run, .example = "orders-value"},
     {"schema describe --text", "SUBJECT [VERSION]", "print a schema, by default the latest",
      .view = &view_schema, .formats = "raw", .run = registry_session_run,
      .example = "orders-value 2"},
     {"schema describe --diff", "SUBJECT [OLD [NEW]]",
-     "compare two versions, by default the last two", .view = &view_schema,
+     "compare two versions, by default the last two", .view = &view_schema_diff,
      .run = registry_session_run, .example = "orders-value 1 3"},
     {"schema create", SCHEMA_SYNOPSIS, "register a schema as the subject's next version",
      .action = &action_schema_register, .example = "orders-value order.proto money.proto=money:1"},
     {"schema check", SCHEMA_SYNOPSIS,
      "test a schema, with its references; exits with 0 (compatible), 1 (not) or 3 (unknown)",
-     .view = &view_schema, .run = registry_session_run, .example = "orders-value order.avsc"},
+     .view = &view_schema_check, .run = registry_session_run, .example = "orders-value order.avsc"},
     {"schema alter", "SUBJECT LEVEL",
      "set a subject's compatibility level, such as BACKWARD or FULL_TRANSITIVE; global removes it",
      .action = &action_schema_level, .example = "orders-value FULL"},
@@ -53,8 +56,29 @@ static const struct parameter options[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases, .options = options};
 
+static const struct row_action menu[] = {
+    {KINDS(&object_topic, &object_partition), "list the topic's schemas",
+     .line = "schema list {name}", .position = 410},
+
+    {KINDS(&object_cluster), "list all schemas", .line = "schema list", .position = 1060},
+
+    {KINDS(&object_subject), "register a schema", "schema create ", .input = INPUT_CREATE,
+     .position = 1240},
+    {KINDS(&object_subject), "check a new schema", .line = "schema check {id} "},
+    {KINDS(&object_subject), "set the compatibility level", "schema alter {id} ",
+     .input = INPUT_EDIT},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_subjects, &view_schema),
+    .menu = menu,
+    .task = &registry_session_task,
+};
+
 const struct feature feature_schemas = {
     .name = "schemas",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

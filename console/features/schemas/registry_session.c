@@ -4,14 +4,15 @@
 
 #include "common/base/hash.h"
 #include "common/base/list.h"
+#include "console/core/app/interactive/screen_tasks.h"
 #include "console/core/app/output/csv_output.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/output/list_options.h"
-#include "console/core/app/output/listing_gaps.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/poller/registry_api.h"
 #include "console/core/poller/session.h"
 #include "console/core/views/command_target.h"
-#include "console/features/records/screens/record_session.h"
+#include "console/features/schemas/screens.h"
 
 enum { REGISTRY_RELOAD_MS = 50, REGISTRY_REFRESH_MS = 5000, REGISTRY_CACHE_BYTES = 256 << 20 };
 
@@ -30,7 +31,7 @@ struct cached_response {
 struct registry_session {
     struct registry_reader reader;
     struct rest_client *client;    /* NULL if no registry is configured. */
-    struct record_session *screen; /* NULL in a shell command. */
+    struct task_host *screen;      /* NULL in a shell command. */
     uv_timer_t timer;
     struct cached_response *cache;
     size_t cached_bytes;
@@ -110,6 +111,7 @@ static void store_response(struct cached_response *c, const struct rest_response
 }
 
 static void send_queued(struct registry_session *s);
+static void follow_ui(struct registry_session *s);
 
 static void on_registry_response(void *ctx, const struct rest_response *response)
 {
@@ -127,7 +129,7 @@ static void on_registry_response(void *ctx, const struct rest_response *response
     }
     send_queued(s);
     if (s->screen != NULL) {
-        registry_session_update(s->screen);
+        follow_ui(s);
     }
 }
 
@@ -161,7 +163,7 @@ static void release_registry(uv_handle_t *timer)
     mem_free(timer->data);
 }
 
-void registry_session_free(struct registry_session *s)
+static void close_registry(struct registry_session *s)
 {
     if (s != NULL) {
         clear_cache(s);
@@ -170,18 +172,13 @@ void registry_session_free(struct registry_session *s)
     }
 }
 
-bool registry_session_is_idle(const struct registry_session *s)
-{
-    return s == NULL || (s->in_flight == 0 && !uv_is_active((const uv_handle_t *)&s->timer));
-}
-
 /* Updates the view from the cache, and queues only what it still needs for the visible rows. */
 static void reload_from_cache(struct registry_session *s, struct view *v)
 {
     const struct table *t = &v->table;
     while (list_pop(&s->queue) != NULL) {
     }
-    if (v->ops->rows == OBJECT_SUBJECT && v->scope.subject == NULL &&
+    if (v->ops->rows == &object_subject && v->scope.name == NULL &&
         t->sort_column <= 0) { /* Only new names need a slow load. */
         const struct rest_response *list = get_cached(&s->reader, REGISTRY_SUBJECTS_PATH, NULL);
         uint64_t hash = list != NULL && list->error == ERR_NONE ? list->hash : 0;
@@ -189,11 +186,11 @@ static void reload_from_cache(struct registry_session *s, struct view *v)
         s->needs_load = hash == 0 || hash != s->list_hash || s->loaded.is_pending;
         s->list_hash = hash;
     }
-    if (s->needs_load || v->registry == NULL || v != s->view) {
+    if (s->needs_load || v->state == NULL || v != s->view) {
         s->view = v;
         s->needs_load = false;
         s->reader = (struct registry_reader){.get = get_cached};
-        v->registry = &s->reader;
+        v->state = &s->reader;
         view_reload(v);
         s->loaded = s->reader;
     }
@@ -202,17 +199,22 @@ static void reload_from_cache(struct registry_session *s, struct view *v)
     bool needs_load = s->needs_load; /* The details of rows are updated without a load. */
     size_t end =
         s->screen != NULL ? MIN(t->top + (size_t)t->page_rows, t->shown_count) : t->shown_count;
-    for (size_t i = t->top; v->ops->request_row != NULL && i < end; i++) {
-        v->ops->request_row(v, &t->rows[t->shown[i]]);
+    for (size_t i = t->top; v->ops->rows != NULL && i < end; i++) {
+        subjects_request_row(v, &t->rows[t->shown[i]]);
     }
     s->needs_load = needs_load;
+}
+
+static bool shows_registry(const struct view *v)
+{
+    return v->ops->rows == &object_subject || v->ops->object == &object_subject;
 }
 
 static void on_registry_timer(uv_timer_t *timer)
 {
     struct registry_session *s = timer->data;
     struct view *v = ui_view(s->screen->ui);
-    if (v->ops->source == SOURCE_REGISTRY) {
+    if (shows_registry(v)) {
         struct err_text before = s->reader.error;
         reload_from_cache(s, v);
         send_queued(s);
@@ -223,17 +225,13 @@ static void on_registry_timer(uv_timer_t *timer)
     }
 }
 
-void registry_session_update(struct record_session *screen)
+static void follow_ui(struct registry_session *s)
 {
+    const struct task_host *screen = s->screen;
     struct view *v = ui_view(screen->ui);
-    if (v->ops->source != SOURCE_REGISTRY) {
+    if (!shows_registry(v)) {
         return;
     }
-    if (screen->registry == NULL) {
-        screen->registry = open_registry(screen->redraw.loop, &screen->target, screen->timeout_ms);
-        screen->registry->screen = screen;
-    }
-    struct registry_session *s = screen->registry;
     uint64_t now_ms = uv_now(s->timer.loop);
     bool is_due =
         !screen->ui->paused &&
@@ -245,7 +243,7 @@ void registry_session_update(struct record_session *screen)
             clear_cache(s);
         }
     }
-    if (v->registry == NULL || v != s->view) {
+    if (v->state == NULL || v != s->view) {
         reload_from_cache(s, v);
     }
     if (!uv_is_active((uv_handle_t *)&s->timer)) {
@@ -253,16 +251,45 @@ void registry_session_update(struct record_session *screen)
     }
 }
 
+/* The task's state is a pointer to the session, which it opens when a view first needs it. */
+static void update_task(void *state, struct task_host *host)
+{
+    struct registry_session **s = state;
+    if (*s == NULL && shows_registry(ui_view(host->ui))) {
+        *s = open_registry(host->loop, host->target, host->timeout_ms);
+        (*s)->screen = host;
+    }
+    if (*s != NULL) {
+        follow_ui(*s);
+    }
+}
+
+static bool is_idle(const void *state)
+{
+    const struct registry_session *s = *(struct registry_session *const *)state;
+    return s == NULL || (s->in_flight == 0 && !uv_is_active((const uv_handle_t *)&s->timer));
+}
+
+static void stop_task(void *state)
+{
+    close_registry(*(struct registry_session **)state);
+}
+
+const struct screen_task registry_session_task = {sizeof(struct registry_session *),
+                                                  .update = update_task, .is_idle = is_idle,
+                                                  .stop = stop_task};
+
 void registry_session_print(struct view *v, enum output_format format, FILE *to)
 {
     struct gaps gaps = {0};
+    const struct registry_reader *reader = v->state;
     struct table *t = &v->table;
-    bool is_list = v->ops->request_row != NULL;
+    bool is_list = v->ops->rows != NULL;
     bool is_partial =
-        v->registry->is_pending ||
+        reader->is_pending ||
         (is_list && ARRAY_ANY(i, t->shown, t->shown_count,
                               ((const struct registry_version *)t->rows[*i].item)->type == NULL));
-    const char *error = v->registry->error.text;
+    const char *error = reader->error.text;
     gaps.counts[GAP_INCOMPLETE] = error[0] != '\0' || is_partial;
     text_sanitize(error[0] != '\0' ? error : "some rows have not been read",
                   gaps.texts[GAP_INCOMPLETE]);
@@ -315,7 +342,7 @@ int registry_session_run(const struct options *o)
         status = s->client == NULL ? 2 : 3;
     }
     view_free(v);
-    registry_session_free(s);
+    close_registry(s);
     session_close(&session);
     return is_valid ? status : 2;
 }

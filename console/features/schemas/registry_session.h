@@ -3,14 +3,8 @@
 
 #include "console/core/app/options.h"
 
-struct record_session;
-struct registry_session;
-
-/* Creates s->registry when a view first needs it. Call it after every UI event. */
-void registry_session_update(struct record_session *s);
-/* These accept NULL. The loop must run after the second. */
-bool registry_session_is_idle(const struct registry_session *s);
-void registry_session_free(struct registry_session *s);
+/* Lends each view a struct registry_reader as its `state`. */
+extern const struct screen_task registry_session_task;
 
 /* Prints a loaded view of the registry. */
 void registry_session_print(struct view *v, enum output_format format, FILE *to);

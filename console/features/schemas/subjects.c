@@ -1,25 +1,37 @@
 /* The views of a schema registry: a list of subjects or of one subject's versions, and lines of
  * text, which are a version's schema, a diff or the verdict on a file. */
 #include "console/base/json_strings.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/poller/registry_api.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
+#include "console/features/records/records.h"
+#include "console/features/schemas/registry_session.h"
+#include "console/features/schemas/screens.h"
 
 enum { MAX_LINES = 50000, MAX_EDITS = 2000, CONTEXT_LINES = 3, LINE_CELLS = 76 };
 
+const struct object_kind object_subject = {NAME_OWN, .placeholder = "SUBJECT"};
+
+/* Returns NULL until the registry's session has lent the view its reader. */
+static struct registry_reader *reader_of(const struct view *v)
+{
+    return v->state;
+}
+
 static void read_details(struct view *v, struct registry_version *item)
 {
-    bool is_version = v->scope.subject != NULL;
-    *item = registry_read_version(v->registry, item->subject,
+    bool is_version = v->scope.name != NULL;
+    *item = registry_read_version(reader_of(v), item->subject,
                                   is_version ? item->version : REGISTRY_LATEST, is_version);
     if (is_version) {
-        registry_read_referrers(v->registry, item);
-    } else if (item->type != NULL || !v->registry->is_passive) {
-        registry_read_level(v->registry, item);
+        registry_read_referrers(reader_of(v), item);
+    } else if (item->type != NULL || !reader_of(v)->is_passive) {
+        registry_read_level(reader_of(v), item);
     }
 }
 
-static void request_row(struct view *v, const struct row *row)
+void subjects_request_row(struct view *v, const struct row *row)
 {
     read_details(v, (struct registry_version *)v->extra + (row - v->table.rows));
 }
@@ -35,9 +47,9 @@ DEFINE_ORDER(compare_ids, struct row_id, strcmp(a->name, b->name), COMPARE(b->nu
 
 static void load_list(struct view *v)
 {
-    const char *subject = v->scope.subject;
-    const json_t *list = subject != NULL ? registry_list_versions(v->registry, subject, false)
-                                         : registry_list_subjects(v->registry);
+    const char *subject = v->scope.name;
+    const json_t *list = subject != NULL ? registry_list_versions(reader_of(v), subject, false)
+                                         : registry_list_subjects(reader_of(v));
     struct row_id *ids = arena_array(&v->arena, json_array_size(list) + 1, sizeof *ids);
     size_t count = 0;
     JSON_FOR_EACH(one, list) {
@@ -46,14 +58,14 @@ static void load_list(struct view *v)
         count += name != NULL && (v->scope.topic == NULL || is_subject_of(name, v->scope.topic));
     }
     ARRAY_SORT(ids, count, compare_ids);
-    v->registry->is_passive = true;
+    reader_of(v)->is_passive = true;
     struct registry_version *item = v->extra = mem_array(count + 1, sizeof *item);
     FOR_EACH(id, ids, count) {
         *item = (struct registry_version){id->name, .version = id->number};
         read_details(v, item);
         table_add(&v->table, (struct row){*id, item++, NULL});
     }
-    v->registry->is_passive = false;
+    reader_of(v)->is_passive = false;
     if (list != NULL && count == 0 && v->scope.topic != NULL) {
         v->summary = "No subject is named after this topic. A record's menu (a) shows its schema.";
     }
@@ -61,17 +73,16 @@ static void load_list(struct view *v)
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
-    to->id = v->scope.subject == NULL ? VIEW_SUBJECTS : VIEW_SCHEMA;
-    to->subject = row->id.name;
-    to->version = row->id.number;
+    to->ops = v->ops == &view_subjects ? &view_versions : &view_schema;
+    to->name = row->id.name;
+    to->number = row->id.number;
     return true;
 }
 
 static bool open_diff(const struct view *v, UNUSED const struct row *row, struct view_target *to)
 {
-    *to = VIEW_TARGET(VIEW_SCHEMA, .subject = v->scope.subject, .version = v->scope.version,
-                      .shows_diff = true);
-    return !v->scope.shows_diff && v->scope.word_count == 0;
+    *to = VIEW_TARGET(&view_schema_diff, .name = v->scope.name, .number = v->scope.number);
+    return v->ops == &view_schema;
 }
 
 /* Adds the rows of one wrapped line. Only the first has `item`, and the whole line as its owner. */
@@ -97,7 +108,7 @@ static struct field_value split_lines(struct view *v, const struct registry_vers
         message_text_bytes(version->schema), INT32_MAX,
         str_equal(version->type, "PROTOBUF") ? RECORD_FORMAT_TEXT : RECORD_FORMAT_AUTO, &text);
     FOR_EACH(e, version->references.entries,
-             (v->scope.shows_diff ? version->references.number : 0)) {
+             (v->ops == &view_schema_diff ? version->references.number : 0)) {
         bytes_printf(&text, "\nreference %s", TEXT_SAFE(e->text));
     }
     FOR_EACH(e, version->rules.entries, version->rules.number) {
@@ -105,7 +116,7 @@ static struct field_value split_lines(struct view *v, const struct registry_vers
     }
     for (char *rest = arena_strdup(&v->arena, (char *)text.data); rest != NULL && *rest != '\0';) {
         if (lines.number == MAX_LINES) {
-            return ERR_FAIL(&v->registry->error, lines, "only %d lines were read", MAX_LINES);
+            return ERR_FAIL(&reader_of(v)->error, lines, "only %d lines were read", MAX_LINES);
         }
         value_append(&v->arena, &lines)->text = strsep(&rest, "\n");
     }
@@ -114,7 +125,7 @@ static struct field_value split_lines(struct view *v, const struct registry_vers
 
 static void load_text(struct view *v)
 {
-    struct registry_version item = {v->scope.subject, .version = v->scope.version};
+    struct registry_version item = {v->scope.name, .version = v->scope.number};
     read_details(v, &item);
     if (item.schema == NULL) {
         return;
@@ -162,15 +173,55 @@ static int64_t align_lines(struct field_value a, struct field_value b,
     return count;
 }
 
+static bool parse_version(const char *word, int64_t *version, struct err_text *text)
+{
+    *version = REGISTRY_LATEST;
+    return str_equal(word, "latest") ||
+           (str_parse_unsigned(word, INT32_MAX, version) && *version != 0) ||
+           ERR_FAIL(text, false, "%s: expected a version number or latest", word);
+}
+
+/* [VERSION] */
+static bool parse_text(struct view_target *to, const char *const words[], int count,
+                       struct err_text *text)
+{
+    return count == 0 || parse_version(words[0], &to->number, text);
+}
+
+/* [OLD [NEW]]. The view's only word is OLD. */
+static bool parse_diff(struct view_target *to, const char *const words[], int count,
+                       struct err_text *text)
+{
+    int64_t base;
+    to->words = words;
+    to->word_count = MIN(count, 1);
+    return count == 0 ||
+           (parse_version(words[0], &base, text) && parse_text(to, words + 1, count - 1, text));
+}
+
+/* FILE and its references, which become the view's words. */
+static bool parse_check(struct view_target *to, const char *const words[], int count,
+                        struct err_text *text)
+{
+    to->words = words;
+    to->word_count = count;
+    json_auto_t *schema = registry_parse_schema(words, count, text);
+    return schema != NULL;
+}
+
 static void load_diff(struct view *v)
 {
-    struct registry_reader *r = v->registry;
+    struct registry_reader *r = reader_of(v);
     const struct view_target *s = &v->scope;
-    const json_t *versions = registry_list_versions(r, s->subject, false);
-    struct registry_version to = registry_read_version(r, s->subject, s->version, true);
-    int64_t base = s->has_base ? s->base_version : registry_version_below(versions, to.version);
+    const json_t *versions = registry_list_versions(r, s->name, false);
+    struct registry_version to = registry_read_version(r, s->name, s->number, true);
+    int64_t base = registry_version_below(versions, to.version);
+    if (s->word_count > 0) {
+        bool is_valid = parse_version(s->words[0], &base, NULL);
+        ASSERT(is_valid);
+    }
     struct registry_version from = base != MODEL_NONE
-                                       ? registry_read_version(r, s->subject, base, true)
+                                       ? registry_read_version(r, s->name, base, true)
                                        : (struct registry_version){.schema = ""};
     if (versions == NULL || from.schema == NULL || to.schema == NULL) {
         return;
@@ -203,9 +254,9 @@ static void load_diff(struct view *v)
 /* Each refresh reads the file again. v->extra is the verdict, once it is complete. */
 static void load_check(struct view *v)
 {
-    struct registry_reader *r = v->registry;
+    struct registry_reader *r = reader_of(v);
     json_auto_t *schema = registry_parse_schema(v->scope.words, v->scope.word_count, &r->error);
-    struct registry_check c = schema != NULL ? registry_check_schema(r, v->scope.subject, schema)
+    struct registry_check c = schema != NULL ? registry_check_schema(r, v->scope.name, schema)
                                              : (struct registry_check){0};
     if (!r->is_pending && r->error.text[0] == '\0') {
         v->extra = memcpy(mem_zalloc(sizeof c), &c, sizeof c);
@@ -223,8 +274,8 @@ static void load_check(struct view *v)
 static void add_head(const struct view *v, struct view_head *h)
 {
     view_head_text(h, STYLE_WARNING,
-                   v->registry != NULL ? v->registry->error.text
-                                       : "Recordings do not contain schemas.");
+                   reader_of(v) != NULL ? reader_of(v)->error.text
+                                        : "Recordings do not contain schemas.");
     view_head_text(h, STYLE_NORMAL, v->summary);
 }
 
@@ -253,52 +304,53 @@ static const struct column version_columns[] = {
 static const struct column text_columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = view_show_name}};
 static const struct column diff_columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = show_line}};
 
-static void load_subjects(struct view *v)
+static void load(struct view *v)
 {
-    if (v->scope.subject != NULL && v->table.declared != version_columns) {
-        table_set_columns(&v->table, version_columns, ARRAY_LENGTH(version_columns));
-        v->table.fields = &registry_version_fields;
+    if (reader_of(v) != NULL) {
+        reader_of(v)->arena = &v->arena;
+        (v->ops->rows != NULL           ? load_list
+         : v->ops == &view_schema_check ? load_check
+         : v->ops == &view_schema_diff  ? load_diff
+                                        : load_text)(v);
     }
-    load_list(v);
 }
 
-static void load_schema(struct view *v)
+static const char *explain_empty(const struct view *v)
 {
-    if (v->scope.word_count > 0) {
-        v->table.fields = &registry_check_fields;
-        load_check(v);
-    } else if (v->scope.shows_diff) {
-        if (v->table.declared != diff_columns) {
-            table_set_columns(&v->table, diff_columns, ARRAY_LENGTH(diff_columns));
-        }
-        v->table.fields = &registry_diff_fields;
-        load_diff(v);
-    } else {
-        load_text(v);
-    }
+    const struct registry_reader *r = reader_of(v);
+    return r == NULL                  ? NULL
+           : r->is_pending            ? "(not loaded yet)"
+           : r->error.text[0] != '\0' ? "(failed to load)"
+                                      : NULL;
 }
+
+static const char *export(struct view *v, enum output_format format, FILE *to)
+{
+    if (reader_of(v) != NULL) {
+        registry_session_print(v, format, to);
+    } else {
+        table_print(&v->table, to);
+    }
+    return "";
+}
+
+static const struct listing listing = {.export = export};
+
+#define REGISTRY_VIEW                                                                              \
+    .tab = "topics", .source = SOURCE_EXTERNAL, .listing = &listing, .load = load,                 \
+    .name_prefix = "of ", .head = add_head, .head_rows = INT_MAX, .explain_empty = explain_empty
+#define LIST_VIEW REGISTRY_VIEW, .name = "schemas", .rows = &object_subject, .open = open_row
+#define TEXT_VIEW REGISTRY_VIEW, .name = "schema", .object = &object_subject, .open = open_diff
 
 const struct view_ops view_subjects = {
-    .name = "schemas",
-    .rows = OBJECT_SUBJECT,
-    .tab = VIEW_TOPICS,
-    .source = SOURCE_REGISTRY,
-    .fields = &registry_subject_fields,
-    VIEW_COLUMNS(subject_columns),
-    .load = load_subjects,
-    .request_row = request_row,
-    .open = open_row,
-    .head = add_head,
-};
-
-const struct view_ops view_schema = {
-    .name = "schema",
-    .object = OBJECT_SUBJECT,
-    .tab = VIEW_TOPICS,
-    .source = SOURCE_REGISTRY,
-    .fields = &registry_version_fields,
-    VIEW_COLUMNS(text_columns),
-    .load = load_schema,
-    .open = open_diff,
-    .head = add_head,
-};
+    LIST_VIEW, .position = 240, .fields = &registry_subject_fields, VIEW_COLUMNS(subject_columns)};
+const struct view_ops view_versions = {LIST_VIEW, .title = "versions",
+                                       .fields = &registry_version_fields,
+                                       VIEW_COLUMNS(version_columns)};
+const struct view_ops view_schema = {TEXT_VIEW, .position = 250, .fields = &registry_version_fields,
+                                     VIEW_COLUMNS(text_columns), .parse = parse_text};
+const struct view_ops view_schema_diff = {TEXT_VIEW, .title = "diff",
+                                          .fields = &registry_diff_fields,
+                                          VIEW_COLUMNS(diff_columns), .parse = parse_diff};
+const struct view_ops view_schema_check = {TEXT_VIEW, .fields = &registry_check_fields,
+                                           VIEW_COLUMNS(text_columns), .parse = parse_check};

@@ -1,7 +1,9 @@
 /* The expiry view: the TLS certificates of the brokers and of the console, and the delegation
  * tokens that the console's user may see. */
 #include "console/base/time_format.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/term/column.h"
+#include "console/features/security/screens.h"
 #include "console/features/security/security.h"
 
 /* The number in the id of a token's row. A certificate's is its broker, or MODEL_NO_BROKER. */
@@ -170,10 +172,15 @@ enum {
 };
 
 const struct view_section section_certificates = {
-    "certificates", OBJECT_NONE, VIEW_COLUMNS(certificate_columns), .fields = &certificate_fields,
-    .parts = CERTIFICATE_PARTS};
+    "certificates",
+    NULL,
+    VIEW_COLUMNS(certificate_columns),
+    .fields = &certificate_fields,
+    .parts = CERTIFICATE_PARTS,
+    .needs = NEEDS_ALL_BROKERS,
+};
 const struct view_section section_tokens = {"tokens",
-                                            OBJECT_TOKEN,
+                                            &object_token,
                                             VIEW_COLUMNS(token_columns),
                                             .fields = &token_fields,
                                             .parts = TOKEN_PARTS,
@@ -181,7 +188,9 @@ const struct view_section section_tokens = {"tokens",
 
 const struct view_ops view_expiry = {
     .name = "expiry",
-    .rows = OBJECT_TOKEN,
+    .position = 140,
+    .is_kept = true,
+    .rows = &object_token,
     .identify_row = identify_row,
     SECURITY_VIEW,
     VIEW_COLUMNS(columns),
@@ -189,4 +198,5 @@ const struct view_ops view_expiry = {
     .optional_parts = TOKEN_PARTS,
     .load = load,
     .head = add_head,
+    LISTING(.needs = NEEDS_ALL_BROKERS),
 };

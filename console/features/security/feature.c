@@ -4,9 +4,13 @@
 #include "console/core/text/command.h"
 #include "console/core/text/command_completion.h"
 #include "console/core/text/security_syntax.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/security/commands.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/screens.h"
 
 static const struct command_noun nouns[] = {
     {"user", "credentials", .takes_passwords = true, .position = 80},
@@ -166,8 +170,87 @@ static const struct placeholder placeholders[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
 
+static const char *format_delete_entry(struct arena *arena, const struct object *o)
+{
+    return security_delete_command(arena, o->row->item);
+}
+
+static const char *format_edit_quota(struct arena *arena, const struct object *o)
+{
+    const char *deletion = format_delete_entry(arena, o);
+    ASSERT(starts_with(deletion, "quota delete "));
+    return arena_printf(arena, "quota alter %s=", deletion + strlen("quota delete "));
+}
+
+static const char *format_edit_rule(struct arena *arena, const struct object *o)
+{
+    const struct security_entry *rule = o->row->item;
+    return row_actions_append_value(
+        arena, arena_printf(arena, "policy alter %s* %s=", rule->prefix, rule->quota),
+        policy_format(arena, rule->quota, rule->value));
+}
+
+static bool has_acls(const struct view *v)
+{
+    return !v->model->security.no_authorizer;
+}
+
+static void name_principal(const struct view *v, struct screen *s, int row, int first_column)
+{
+    if (v->model->security.principal != NULL) {
+        char *note = TEXT_FORMAT("%sas %s", screen_columns(s) > 90 ? "connected " : "",
+                                 TEXT_SAFE(v->model->security.principal));
+        screen_put(s, row, MAX(screen_columns(s) - text_cells(note), first_column), STYLE_DIM,
+                   note);
+    }
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_user), "create a user", "user create ", .input = INPUT_CREATE, .position = 1270},
+    {KINDS(&object_user), "change the password", "user alter {id}", .input = INPUT_EDIT},
+    {KINDS(&object_user), "block", "user block {id}", .needs_barnabas = true},
+    {KINDS(&object_user), "unblock", "user unblock {id}", .needs_barnabas = true},
+    {KINDS(&object_user), "delete the credentials", "user delete {id}", .input = INPUT_DELETE},
+    {KINDS(&object_acl), "allow access", "acl create ", .input = INPUT_CREATE},
+    {KINDS(&object_acl), "deny access", .line = "acl create --deny "},
+    {KINDS(&object_acl), "explain a request", .line = "acl check "},
+    {KINDS(&object_acl), "delete the ACL", "acl delete {id}", INPUT_DELETE,
+     .format = format_delete_entry},
+    {KINDS(&object_quota), "create a quota", "quota alter ", .input = INPUT_CREATE},
+    {KINDS(&object_quota), "edit the limit", "quota alter {id}=", INPUT_EDIT,
+     .format = format_edit_quota},
+    {KINDS(&object_quota), "delete the quota", "quota delete {id}", INPUT_DELETE,
+     .format = format_delete_entry},
+    {KINDS(&object_quota), "create a rule for topics", "policy alter ", .needs_barnabas = true},
+    {KINDS(&object_policy), "create a rule", "policy alter ", INPUT_CREATE, .needs_barnabas = true},
+    {KINDS(&object_policy), "create a quota", .line = "quota alter "},
+    {KINDS(&object_policy), "edit the rule", "policy alter {id}=", INPUT_EDIT,
+     .format = format_edit_rule},
+    {KINDS(&object_policy), "delete the rule", "policy delete {id}", INPUT_DELETE,
+     .format = format_delete_entry},
+    {KINDS(&object_token), "create a token", "token create ", .input = INPUT_CREATE},
+    {KINDS(&object_token), "renew", "token renew {id} ", .input = INPUT_EDIT, .hint = "renew"},
+    {KINDS(&object_token), "delete the token", "token delete {id}", .input = INPUT_DELETE},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_users, &view_acls, &view_limits, &view_expiry),
+    .tabs = TABS({"Security", INPUT_VIEW_0, &view_users, .draw_note = name_principal}),
+    .subtabs = SUBTABS({"Topics", 50, "Access", &view_acls, .is_available = has_acls},
+                       {"Groups", 60, "Access", &view_acls, .is_available = has_acls},
+                       {"Security", 10, "Users", .view = &view_users},
+                       {"Security", 20, "ACLs", .view = &view_acls},
+                       {"Security", 30, "Limits", .view = &view_limits},
+                       {"Security", 40, "Expiry", .view = &view_expiry}),
+    .menu = menu,
+    .extensions = VIEW_EXTENSIONS(&security_in_all_views),
+    .bundle = BUNDLE_LISTINGS({"certificates.json", "cluster describe --certificates", false}),
+};
+
 const struct feature feature_security = {
     .name = "security",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

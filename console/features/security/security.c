@@ -1,12 +1,17 @@
 #include "console/features/security/security.h"
 
+#include "console/base/json_strings.h"
+#include "console/core/app/output/csv_output.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/term/column.h"
+#include "console/features/security/screens.h"
 
 int security_exit_status(const struct view *v)
 {
     const struct acl_explanation *explanation = security_view_explanation(v);
-    if (v->model->parts[view_find_section(v->ops, &v->scope).rows_from].state != MODEL_READ) {
+    if (v->model->parts[view_target_section(&v->scope).rows_from].state != MODEL_READ) {
         return 3;
     }
     return explanation != NULL && !explanation->allowed;
@@ -315,7 +320,7 @@ static bool open_user(const struct view *v, const struct row *row, struct view_t
     const char *words[] = {"acl", "list",
                            arena_printf(&arena, "%s%s", is_user ? SECURITY_USER_PREFIX : "", name)};
     bool valid = security_view_command(words, 3, v->extra, NULL);
-    to->id = VIEW_ACLS;
+    to->ops = &view_acls;
     to->command = v->extra;
     return valid;
 }
@@ -360,9 +365,14 @@ static void load_explanation(struct view *v)
     }
 }
 
+static bool is_explanation(const struct view *v)
+{
+    return starts_with(text_or(v->scope.command, ""), "acl check");
+}
+
 static void load_acls(struct view *v)
 {
-    if (starts_with(text_or(v->scope.command, ""), "acl check")) {
+    if (is_explanation(v)) {
         view_insert_columns(v, "host", &acl_columns[ARRAY_LENGTH(acl_columns) - 1], 1);
         load_explanation(v);
     } else {
@@ -372,7 +382,7 @@ static void load_acls(struct view *v)
 
 const struct acl_explanation *security_view_explanation(const struct view *v)
 {
-    return v->id == VIEW_ACLS ? v->extra : NULL;
+    return v->ops == &view_acls ? v->extra : NULL;
 }
 
 static void explanation_line(const struct view *v, struct view_head *h)
@@ -391,7 +401,7 @@ static void add_head(const struct view *v, struct view_head *h)
         explanation_line(v, h);
         return;
     }
-    unsigned parts = view_find_section(v->ops, &v->scope).parts;
+    unsigned parts = view_target_section(&v->scope).parts;
     if (v->scope.section == NULL && !model_has_only_kafka_apis(v->model)) {
         parts |= v->ops->optional_parts;
     }
@@ -400,16 +410,29 @@ static void add_head(const struct view *v, struct view_head *h)
             view_head_text(h, STYLE_WARNING, security_unavailable(v->model, kind, TEXT_BUFFER));
         }
     }
-    if (v->id == VIEW_LIMITS && view_shows_section(v, &section_policies)) {
+    if (v->ops == &view_limits && view_shows_section(v, &section_policies)) {
         view_head_text(h, STYLE_WARNING, v->model->security.policy_warning);
     }
 }
 
+static const char *format_user(struct arena *arena, const char *name)
+{
+    return security_escape(arena, security_user_name(name));
+}
+
+const struct object_kind object_user = {.format_argument = format_user};
+const struct object_kind object_token = {.format_argument = format_user};
+const struct object_kind object_acl = {};
+const struct object_kind object_quota = {};
+const struct object_kind object_policy = {};
+
 const struct view_ops view_users = {
     .name = "users",
-    .rows = OBJECT_USER,
+    .position = 110,
+    .is_kept = true,
+    .rows = &object_user,
     SECURITY_VIEW,
-    .pane = PANE_ACCESS,
+    .pane = security_pane,
     .fields = &user_fields,
     VIEW_COLUMNS(user_columns),
     .parts = 1u << MODEL_CLUSTER | SECURITY_ENTRY_PARTS,
@@ -419,11 +442,36 @@ const struct view_ops view_users = {
     .head = add_head,
 };
 
+static json_t *explanation_of(const struct view *v, json_t *acls)
+{
+    const struct acl_explanation *x = security_view_explanation(v);
+    json_t *caveats = JSON_ARRAY_OF(item, x->caveats, x->caveat_count, json_string(*item));
+    return json_pack("{ss? so? sb sb so so so}", "outcome", x->outcome, "rule",
+                     x->rule == NULL ? NULL : json_of_struct(&rule_fields, v->model, NULL, x->rule),
+                     "depends_on_host", x->depends_on_host, "depends_on_groups",
+                     x->depends_on_groups, "reason", json_text_encode(x->reason), "caveats",
+                     caveats, "acls", acls);
+}
+
+static json_t *acls_json(const struct view *v)
+{
+    if (!is_explanation(v)) {
+        return json_of_rows(v->model, v->scope);
+    }
+    struct view *loaded = view_new(&v->scope);
+    view_show(loaded, v->model);
+    json_t *document = explanation_of(loaded, json_of_view(loaded));
+    view_free(loaded);
+    return document;
+}
+
 const struct view_ops view_acls = {
     .name = "acls",
-    .rows = OBJECT_ACL,
+    .position = 120,
+    .is_kept = true,
+    .rows = &object_acl,
     SECURITY_VIEW,
-    .pane = PANE_ACCESS,
+    .pane = security_pane,
     .fields = &rule_fields,
     .columns = acl_columns,
     .column_count = sizeof acl_columns / sizeof *acl_columns - 1,
@@ -431,6 +479,7 @@ const struct view_ops view_acls = {
     .rows_from = MODEL_ACLS,
     .load = load_acls,
     .head = add_head,
+    LISTING(.json = acls_json),
 };
 
 static void load_limits(struct view *v)
@@ -447,7 +496,7 @@ static void load_limits(struct view *v)
 
 static void identify_limit(struct object *o)
 {
-    o->kind = is_rule(o->row) ? OBJECT_POLICY : OBJECT_QUOTA;
+    o->kind = is_rule(o->row) ? &object_policy : &object_quota;
 }
 
 DEFINE_ROW_TEST(has_problem, void, has_usage(row) && is_used_up(row))
@@ -458,13 +507,13 @@ enum {
 };
 
 const struct view_section section_quotas = {"quotas",
-                                            OBJECT_QUOTA,
+                                            &object_quota,
                                             VIEW_COLUMNS(quota_columns),
                                             .fields = &quota_fields,
                                             .parts = QUOTA_PARTS,
                                             .rows_from = MODEL_QUOTAS};
 const struct view_section section_policies = {"policies",
-                                              OBJECT_POLICY,
+                                              &object_policy,
                                               VIEW_COLUMNS(policy_columns),
                                               .fields = &policy_fields,
                                               .parts = POLICY_PARTS,
@@ -472,7 +521,9 @@ const struct view_section section_policies = {"policies",
 
 const struct view_ops view_limits = {
     .name = "limits",
-    .rows = OBJECT_QUOTA,
+    .position = 130,
+    .is_kept = true,
+    .rows = &object_quota,
     .identify_row = identify_limit,
     SECURITY_VIEW,
     VIEW_COLUMNS(limit_columns),
@@ -483,3 +534,15 @@ const struct view_ops view_limits = {
     .has_problem = has_problem,
     .head = add_head,
 };
+
+/* The page of a topic or group has an Access tab unless ACLs are off. */
+static void probe_authorizer(struct view_poll *p)
+{
+    const struct model *m = p->screen != NULL ? p->screen->model : NULL;
+    if ((p->target->topic != NULL || p->target->group != NULL) && m != NULL &&
+        !m->security.has_probed_authorizer && !m->security.restricted) {
+        p->scope->parts |= 1u << MODEL_ACLS;
+    }
+}
+
+const struct view_extension security_in_all_views = {.poll = probe_authorizer};

@@ -6,7 +6,8 @@
 #include "console/core/views/view.h"
 
 /* The members of view_ops that all views of the tab share. */
-#define SECURITY_VIEW .join_command = security_view_command, .exit_status = security_exit_status
+#define SECURITY_VIEW                                                                              \
+    .join_command = security_view_command, .exit_status = security_exit_status, .head_rows = INT_MAX
 
 /* Returns 3 if the list could not be read, 1 if the explained request is denied, and else 0. */
 int security_exit_status(const struct view *v);
@@ -18,5 +19,4 @@ bool security_view_command(const char *const words[], int count, char line[SECUR
 const struct acl_explanation *security_view_explanation(const struct view *v);
 
 /* Draws the panels about the selected row. */
-void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
-                           struct area area, bool boxed);
+view_pane security_pane;

@@ -2,7 +2,9 @@
 
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/short_names.h"
+#include "console/features/security/screens.h"
 #include "console/features/security/security.h"
 
 enum { SIDE_BY_SIDE_COLUMNS = 130 };
@@ -44,10 +46,10 @@ static void draw_entries(const struct model *m, enum security_kind kind, const c
     table_free(&table);
 }
 
-void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
-                           struct area area, bool boxed)
+static void draw_details(const struct view *v, const struct row *row, struct screen *s,
+                         struct area area, bool boxed)
 {
-    if (v->ops->rows == OBJECT_ACL) {
+    if (v->ops->rows == &object_acl) {
         const struct security_entry *e = row->item;
         draw_entries(v->model, SECURITY_ACL, NULL, &e->acl, s, area, boxed);
         return;
@@ -59,4 +61,15 @@ void security_draw_details(const struct view *v, const struct row *row, struct s
         draw_entries(v->model, SECURITY_QUOTA, row->id.name, NULL, s, right, boxed);
     }
     draw_entries(v->model, SECURITY_ACL, row->id.name, NULL, s, area, boxed);
+}
+
+int security_pane(const struct view *v, const struct row *row, struct screen *s, struct area body)
+{
+    bool is_plain_list =
+        security_view_explanation(v) == NULL && v->scope.topic == NULL && v->scope.group == NULL;
+    int rows = row != NULL && is_plain_list ? pane_spare_rows(v, body) : 0;
+    if (rows > 0) {
+        draw_details(v, row, s, pane_bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
+    }
+    return rows;
 }

@@ -1,9 +1,13 @@
-#include "console/core/app/output/print_view_once.h"
 #include "console/core/feature.h"
+#include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/records/commands/record_options.h"
 #include "console/features/set_aside/kinds.h"
+#include "console/features/set_aside/screens.h"
 
 static const struct command_noun nouns[] = {
     {"set-aside", "deleted and stray data", .position = 200},
@@ -16,7 +20,7 @@ static const struct command commands[] = {
     {"set-aside consume", "ID [topic=TOPIC] [broker=BROKER]",
      "print an item's records; aborted ones, and those whose outcome is not in the item, are "
      "marked. Exits with 1 if part of it was not read",
-     .run = print_item_records_run, .shared_parameters = record_options_parameters,
+     .run = consume_item_run, .shared_parameters = record_options_parameters,
      .options = "limit committed no-decode " RECORD_PROTO_OPTIONS, .formats = "csv raw",
      .example = "5f0c21ab --format json"},
     {"set-aside purge", "ID|topic=TOPIC|broker=BROKER...",
@@ -34,8 +38,42 @@ static const struct action_ops *const actions[] = {
 
 static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
 
+static const char *require_topic(const struct object *o)
+{
+    const struct set_aside_entry *item = o->row->item;
+    return text_or(item->topic, "")[0] != '\0' ? NULL : "its topic is unknown";
+}
+
+static const char *format_undelete(struct arena *arena, const struct object *o)
+{
+    const struct set_aside_entry *item = o->row->item;
+    return arena_printf(arena, "topic undelete %s", command_quote(arena, item->topic));
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_set_aside), "undelete its topic", "topic undelete {name}",
+     .format = format_undelete, .find_obstacle = require_topic, .position = 370},
+    {KINDS(&object_set_aside), "purge the item", "set-aside purge {id}", .input = INPUT_DELETE,
+     .hint = "purge"},
+    {KINDS(&object_set_aside), "adopt the strays of a topic", "topic undelete --strays ",
+     .needs_barnabas = true},
+    {KINDS(&object_topic, &object_set_aside), "purge a deleted topic", "topic purge ",
+     .needs_barnabas = true},
+
+    {KINDS(&object_directory, &object_topic), "list deleted and set-aside data", "set-aside list",
+     .needs_barnabas = true, .position = 700},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_set_aside),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"set-aside.json", "set-aside list", true}),
+};
+
 const struct feature feature_set_aside = {
     .name = "set_aside",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

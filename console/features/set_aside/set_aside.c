@@ -2,6 +2,7 @@
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
+#include "console/features/set_aside/screens.h"
 
 DEFINE_STYLE(style_state, struct set_aside_entry,
              it->state == SET_ASIDE_UNEXPLAINED ? STYLE_WARNING : STYLE_NORMAL)
@@ -63,10 +64,13 @@ static void identify_row(struct object *o)
     o->name = ((const struct set_aside_entry *)o->row->item)->id;
 }
 
+const struct object_kind object_set_aside = {};
+
 const struct view_ops view_set_aside = {
     .name = "set-aside",
-    .rows = OBJECT_SET_ASIDE,
-    .tab = VIEW_LOG_DIRS,
+    .position = 430,
+    .rows = &object_set_aside,
+    .tab = "log-dirs",
     .identify_row = identify_row,
     .fields = &set_aside_entry_fields,
     VIEW_COLUMNS(columns),
@@ -77,4 +81,5 @@ const struct view_ops view_set_aside = {
     .details = details,
     .detail_rows = 6,
     .has_problem = is_unexplained,
+    .allows_missing_topic = true, /* Items can outlive their topic. */
 };

@@ -1,10 +1,19 @@
 /* The configs view: the settings of one topic, broker or group, or a comparison across all brokers.
  * The screen also has a broker's log levels, which Kafka treats as settings too, and the cluster's
- * feature levels (KIP-584). The number in a row's id is its kind of object. */
+ * feature levels (KIP-584). The number in a row's id is its enum configs_row. */
 
 #include "console/base/config_value.h"
+#include "console/base/json_strings.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/term/column.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/view.h"
+#include "console/features/settings/screens.h"
+
+const struct object_kind object_setting = {};
+const struct object_kind object_logger = {};
+const struct object_kind object_feature = {};
 
 struct line {
     /* The config shown on this line. When comparing brokers, it is taken from the first broker. */
@@ -99,7 +108,7 @@ static bool compares_brokers(const struct view *v)
     return v->scope.topic == NULL && v->scope.group == NULL && v->scope.broker == MODEL_NO_BROKER;
 }
 
-const struct model_settings *view_find_settings(const struct view *v)
+const struct model_settings *configs_find_settings(const struct view *v)
 {
     const struct model *m = v->model;
     struct model_settings key = {v->scope.topic, v->scope.group, v->scope.broker,
@@ -126,7 +135,8 @@ static void add_settings(struct view *v, const struct model_settings *s)
         if (compares_brokers(v)) {
             compare_brokers(v->model, s->settings[i].name, &lines[i]);
         }
-        struct row_id id = {s->settings[i].name, s->loggers ? OBJECT_LOGGER : OBJECT_SETTING};
+        struct row_id id = {s->settings[i].name,
+                            s->loggers ? CONFIGS_LOGGER_ROW : CONFIGS_SETTING_ROW};
         table_add(&v->table, (struct row){id, &lines[i], v->model});
     }
 }
@@ -141,14 +151,14 @@ static void add_feature(struct view *v, const struct model_feature *f)
         struct line line = {arena_dup(&v->arena, &s, sizeof s), .values = ""};
         item = arena_dup(&v->arena, &line, sizeof line);
     }
-    table_add(&v->table, (struct row){{f->name, OBJECT_FEATURE}, item, v->model});
+    table_add(&v->table, (struct row){{f->name, CONFIGS_FEATURE_ROW}, item, v->model});
 }
 
 static void load(struct view *v)
 {
     const struct model *m = v->model;
     if (v->scope.section == NULL) {
-        add_settings(v, view_find_settings(v));
+        add_settings(v, configs_find_settings(v));
         if (!v->is_on_screen) {
             return;
         }
@@ -166,7 +176,9 @@ static void load(struct view *v)
 
 static void identify_row(struct object *o)
 {
-    o->kind = (enum object_kind)o->number;
+    o->kind = o->number == CONFIGS_SETTING_ROW  ? &object_setting
+              : o->number == CONFIGS_LOGGER_ROW ? &object_logger
+                                                : &object_feature;
 }
 
 /* Selects the configs to show in "problems only" mode: those that are overridden, and those that
@@ -175,7 +187,7 @@ DEFINE_ROW_TEST(has_problem, struct line, it->setting->set || (it->differs && !i
 
 static void header_line(const struct view *v, struct view_head *h)
 {
-    const struct model_settings *s = view_find_settings(v);
+    const struct model_settings *s = configs_find_settings(v);
     if (v->scope.section == &section_features) {
         const char *error = v->model->parts[MODEL_SETTINGS].error;
         view_head_text(h, STYLE_NORMAL,
@@ -194,18 +206,67 @@ static void header_line(const struct view *v, struct view_head *h)
     }
 }
 
+static void poll_settings(struct view_poll *p)
+{
+    const struct view_target *t = p->target;
+    /* On the screen, a broker's settings include its log levels, and the cluster's its features. */
+    bool is_mixed = p->screen != NULL && t->section == NULL && t->topic == NULL && t->group == NULL;
+    p->scope->features =
+        t->section == &section_features || (is_mixed && t->broker == MODEL_NO_BROKER);
+    if (t->section == NULL && t->group != NULL) {
+        poll_scope_add_named_settings(p->scope, CONFIG_RESOURCE_GROUP, t->group);
+    } else if (t->section == NULL) {
+        poll_scope_add_settings(p->scope, t->topic, t->broker);
+    }
+    if (t->section == &section_loggers || (is_mixed && t->broker != MODEL_NO_BROKER)) {
+        poll_scope_add_loggers(p->scope, t->broker);
+    }
+}
+
+static json_t *configs_json(const struct view *v)
+{
+    const struct model *m = v->model;
+    const struct view_target *target = &v->scope;
+    json_t *list = json_array();
+    FOR_EACH(all, m->settings, m->settings_count) {
+        bool other = (all->group != NULL) != (target->group != NULL) ||
+                             all->loggers != (target->section == &section_loggers)
+                         ? true
+                     : target->group != NULL ? strcmp(all->group, target->group) != 0
+                     : target->topic != NULL
+                         ? all->topic == NULL || strcmp(all->topic, target->topic) != 0
+                         : target->broker != MODEL_NO_BROKER && all->broker != target->broker;
+        for (int j = 0; j < all->count && !other; j++) {
+            json_array_append_new(list, json_of_struct(&setting_fields, m, all, &all->settings[j]));
+        }
+    }
+    return list;
+}
+
+static int exit_status(const struct view *v)
+{
+    return v->model->parts[MODEL_SETTINGS].state != MODEL_READ ? 3 : 0;
+}
+
 enum { PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS };
 
 const struct view_ops view_configs = {
     .name = "configs",
-    .rows = OBJECT_SETTING,
+    .position = 160,
+    .is_kept = true,
+    .rows = &object_setting,
     .identify_row = identify_row,
-    .pane = PANE_FULL_VALUE,
+    .pane = pane_full_value,
     VIEW_COLUMNS(columns),
     .parts = PARTS,
     .load = load,
     .has_problem = has_problem,
     .head = header_line,
+    /* A group may have configs before its first member joins. */
+    .allows_missing_group = true,
+    .exit_status = exit_status,
+    LISTING(.needs = NEEDS_ALL_BROKERS, .poll = poll_settings, .json = configs_json,
+            .csv_fields = &setting_fields),
 };
 
 static const struct column logger_columns[] = {
@@ -213,8 +274,13 @@ static const struct column logger_columns[] = {
     {"level", 5, 0, TEXT_LEFT, 0, .value = value_value},
 };
 
-const struct view_section section_loggers = {"loggers", OBJECT_LOGGER, VIEW_COLUMNS(logger_columns),
-                                             .parts = PARTS};
+const struct view_section section_loggers = {
+    "loggers",
+    &object_logger,
+    VIEW_COLUMNS(logger_columns),
+    .parts = PARTS,
+    .needs = NEEDS_ALL_BROKERS,
+};
 
 static const struct column feature_columns[] = {
     {FIELD(feature, "name"), 16, 60, TEXT_LEFT, 0},
@@ -223,6 +289,6 @@ static const struct column feature_columns[] = {
     {FIELD(feature, "max_level"), 13, 0, TEXT_RIGHT, 0},
 };
 
-const struct view_section section_features = {"features", OBJECT_FEATURE,
+const struct view_section section_features = {"features", &object_feature,
                                               VIEW_COLUMNS(feature_columns),
                                               .fields = &feature_fields, .parts = PARTS};

@@ -1,8 +1,14 @@
+#include "console/base/config_value.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/settings/commands.h"
 #include "console/features/settings/kinds.h"
+#include "console/features/settings/screens.h"
 
 static const struct command_noun nouns[] = {
     {"subscription", "clients' own metrics", .position = 210},
@@ -87,8 +93,97 @@ static const struct action_ops *const actions[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases};
 
+/* Returns the command for the selected or marked settings of a topic, group, broker or cluster. */
+static const char *format_settings(struct arena *arena, const struct object *o, bool has_values)
+{
+    const struct view *v = o->view;
+    const char *name = text_or(v->scope.group, v->scope.topic);
+    const char *line = name != NULL ? arena_printf(arena, "%s alter %s",
+                                                   v->scope.group != NULL ? "group" : "topic",
+                                                   command_quote(arena, name))
+                       : v->scope.broker != MODEL_NO_BROKER
+                           ? arena_printf(arena, "broker alter %d", (int)v->scope.broker)
+                           : "cluster alter";
+    FOR_EACH(row, v->table.rows, v->table.row_count) {
+        const struct model_setting *s =
+            object_includes_row(o, row) && row->id.number == CONFIGS_SETTING_ROW
+                ? model_find_setting(configs_find_settings(v), row->id.name)
+                : NULL;
+        if (s == NULL || strlen(line) > PROMPT_MAX_BYTES) {
+            continue;
+        }
+        char readable[TEXT_MAX];
+        const char *value = !has_values || s->value == NULL || s->sensitive ? "" : s->value;
+        bool has_unit = config_value_format(s->name, config_value_number(value), readable);
+        line = arena_printf(arena, "%s %s%s", line, command_quote(arena, s->name),
+                            has_values ? "=" : "");
+        line = row_actions_append_value(arena, line, has_unit ? readable : value);
+    }
+    return line;
+}
+
+static const char *format_edit_settings(struct arena *arena, const struct object *o)
+{
+    return format_settings(arena, o, true);
+}
+
+static const char *format_remove_settings(struct arena *arena, const struct object *o)
+{
+    return format_settings(arena, o, false);
+}
+
+static const char *format_log_level(struct arena *arena, const struct object *o)
+{
+    return arena_printf(arena, "broker alter --loggers %d %s=", (int)o->view->scope.broker,
+                        command_quote(arena, o->name));
+}
+
+static void open_settings(struct ui *ui, const struct object *o)
+{
+    struct view_target to = VIEW_TARGET(&view_configs);
+    object_limit_target(o, &to);
+    view_stack_push(ui, &to);
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_client), "subscribe to client metrics", .line = "subscription alter ",
+     .position = 630},
+
+    {KINDS(&object_with_settings), "describe the settings", .input = INPUT_DESCRIBE,
+     .run = open_settings, .position = 740},
+
+    {KINDS(&object_setting), "edit the value", "topic alter {id}=", INPUT_EDIT, .takes_marks = true,
+     .format = format_edit_settings, .has_several_commands = true, .position = 760},
+    {KINDS(&object_setting), "remove the override", "topic alter {id}", INPUT_DELETE,
+     .takes_marks = true, .format = format_remove_settings, .hint = "unset",
+     .has_several_commands = true},
+    {KINDS(&object_logger), "set the log level", "broker alter --loggers {id}=", INPUT_EDIT,
+     .format = format_log_level},
+    {KINDS(&object_feature), "upgrade",
+     "cluster alter --upgrade-feature {id}=", .input = INPUT_EDIT, .hint = "upgrade"},
+    {KINDS(&object_feature), "downgrade", .line = "cluster alter --downgrade-feature {id}="},
+    {KINDS(&object_broker), "edit a setting", "broker alter {id} ", .input = INPUT_EDIT},
+    {KINDS(&object_broker), "list the log levels", .line = "broker describe --loggers {id}"},
+
+    {KINDS(&object_cluster), "edit a default setting", "cluster alter ", .input = INPUT_EDIT,
+     .position = 1040},
+    {KINDS(&object_cluster), "list the feature levels", .line = "cluster describe --features"},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_configs),
+    .subtabs = SUBTABS({"Topics", 40, "Settings", .view = &view_configs},
+                       {"Groups", 50, "Settings", .view = &view_configs},
+                       {"Brokers", 40, "Settings", .view = &view_configs},
+                       {"Cluster", 60, "Settings", .view = &view_configs}),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"features.json", "cluster describe --features", false}),
+};
+
 const struct feature feature_settings = {
     .name = "settings",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

@@ -3,10 +3,14 @@
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/text/command.h"
 #include "console/core/text/command_completion.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/commands.h"
 #include "console/features/topics/kinds.h"
+#include "console/features/topics/screens.h"
 
 static const struct command_noun nouns[] = {
     {"topic", "topics and their records", .position = 20},
@@ -82,8 +86,43 @@ static const struct placeholder placeholders[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
 
+static const char *require_topic_marks(const struct object *o)
+{
+    return o->mark_count > 1 && o->kind != &object_topic ? "several rows are marked; U unmarks them"
+                                                         : NULL;
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_topic), "create a topic", "topic create ", .input = INPUT_CREATE,
+     .position = 270},
+    {KINDS(&object_topic, &object_partition), "change the topic's retention",
+     .line = "topic alter {name} retention.ms=", .takes_marks = true,
+     .find_obstacle = require_topic_marks},
+    {KINDS(&object_topic, &object_partition), "edit a setting of the topic", "topic alter {name} ",
+     .input = INPUT_EDIT, .takes_marks = true, .find_obstacle = require_topic_marks},
+    {KINDS(&object_topic), "add partitions", .line = "topic alter {name} --partitions "},
+    {KINDS(&object_partition), "add partitions", "topic alter {name} --partitions ",
+     .input = INPUT_CREATE},
+    {KINDS(&object_topic, &object_partition), "change the replication factor",
+     .line = "topic alter {name} --replication-factor "},
+    {KINDS(&object_topic, &object_partition), "truncate: remove old records",
+     .line = "topic truncate {id} "},
+    {KINDS(&object_topic), "delete the topic", "topic delete {id}", .input = INPUT_DELETE,
+     .takes_marks = true},
+    {KINDS(&object_topic), "undelete a topic", "topic undelete ", .needs_barnabas = true},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_topics),
+    .tabs =
+        TABS({"Topics", INPUT_VIEW_3, &view_topics, &object_topic, .summarize = topics_summarize}),
+    .menu = menu,
+};
+
 const struct feature feature_topics = {
     .name = "topics",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

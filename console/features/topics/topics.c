@@ -1,17 +1,16 @@
 #include <fnmatch.h>
 
+#include "console/core/app/output/listing.h"
 #include "console/core/health/health.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/tiering.h"
 #include "console/core/snapshot/throughput.h"
 #include "console/core/snapshot/topic_usage.h"
 #include "console/core/term/column.h"
-#include "console/core/text/summary_fields.h"
+#include "console/core/views/object_summary.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/view.h"
-#include "console/features/backups/facts.h"
-#include "console/features/connect/facts.h"
-#include "console/features/mirror/facts.h"
-#include "console/features/mirror/mirrors.h"
+#include "console/features/topics/screens.h"
 
 DEFINE_STYLE(style_topic, struct model_topic, it->internal ? STYLE_DIM : STYLE_NORMAL)
 
@@ -39,6 +38,7 @@ static void state_value(const struct row *row, struct cell *c)
     int unresponsive = count_unresponsive_leaders(row);
     const struct model_topic *t = row->item;
     int faulty = 0;
+    char other[TEXT_MAX] = "";
     enum model_fault worst = model_worst_fault(t, &faulty);
     if (t->error != NULL) {
         cell_styled(c, STYLE_WARNING, t->error);
@@ -52,11 +52,8 @@ static void state_value(const struct row *row, struct cell *c)
     } else if (worst == MODEL_HEALTHY && tiering_totals_of(t).failing_count > 0) {
         cell_styled(c, STYLE_WARNING, "tiering failing");
         faulty = tiering_totals_of(t).failing_count;
-    } else if (worst == MODEL_HEALTHY && backup_misses_target(backup_totals_of(t))) {
-        cell_styled(c, STYLE_WARNING, "backup overdue");
-    } else if (worst == MODEL_HEALTHY && mirrors_has_problem(t)) {
-        cell_styled(c, STYLE_WARNING,
-                    TEXT_FORMAT("mirror %s", mirror_status_name(mirror_of(t)->status)));
+    } else if (worst == MODEL_HEALTHY && view_find_problem(&view_topics, row, false, other)) {
+        cell_styled(c, STYLE_WARNING, other);
     } else if (worst == MODEL_HEALTHY && has_uneven_replicas(t)) {
         cell_styled(c, STYLE_WARNING, "uneven replicas");
     } else {
@@ -106,61 +103,17 @@ static const struct column tiering_columns[] = {
     {FIELD(topic, "tiering.remote_bytes"), 9, 0, TEXT_RIGHT, 4},
     {FIELD(topic, "tiering.copy_lag_bytes"), 8, 0, TEXT_RIGHT, 5},
 };
-static const struct column exposure_column = {FIELD(backup, "exposure_ms"), 8, 0, TEXT_RIGHT, 5};
-
-static void mirror_lag_value(const struct row *row, struct cell *c)
-{
-    if (mirror_of(row->item) == NULL) {
-        cell_text(c, "");
-    }
-}
-
-static const struct column mirror_column = {
-    FIELD_AS("mirror lag", mirror, "lag_ms"), 10, 0, TEXT_RIGHT, 3, mirror_lag_value};
-
-static void connectors_value(const struct row *row, struct cell *c)
-{
-    const struct topic_readers *of = row->owner;
-    cell_text(c, connect_uses_topic(row->item)
-                     ? connect_describe_topic(of->m, row->id.name, TEXT_BUFFER)
-                     : "");
-}
-
-static const struct column connectors_column = {"connectors", 10, 30,
-                                                TEXT_LEFT,    4,  .value = connectors_value};
-
-static void add_optional_columns(struct view *v)
-{
-    if (ARRAY_ANY(t, v->model->topics, v->model->topic_count, mirror_of(t) != NULL)) {
-        view_insert_columns(v, "size", &mirror_column, 1);
-    }
-    if (connect_is_polled(v->model)) {
-        view_insert_columns(v, "size", &connectors_column, 1);
-    }
-    if (ARRAY_ANY(t, v->model->topics, v->model->topic_count,
-                  t->partition_count > 0 && backup_of(t->partitions) != NULL)) {
-        view_insert_columns(v, "size", &exposure_column, 1);
-    }
-    if (tiering_is_used(v->model)) {
-        view_insert_columns(v, "size", tiering_columns, ARRAY_LENGTH(tiering_columns));
-    }
-}
 
 static void load(struct view *v)
 {
     struct topic_readers *by_topic = topic_usage_find_readers(v->model);
-    bool lists_mirrors = mirrors_are_listed(v);
     v->extra = by_topic;
-    if (!lists_mirrors) {
-        add_optional_columns(v);
-    } else if (v->table.declared != section_mirrors.columns) {
-        table_set_columns(&v->table, section_mirrors.columns, section_mirrors.column_count);
-        v->table.fields = section_mirrors.fields;
+    if (v->table.declared == columns && tiering_is_used(v->model)) {
+        view_insert_columns(v, "size", tiering_columns, ARRAY_LENGTH(tiering_columns));
     }
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
-        if ((!lists_mirrors || mirror_of(t) != NULL) && (!t->internal || !v->hide_internal) &&
-            model_reason_of_topic(v->scope.reason, t) &&
+        if ((!t->internal || !v->hide_internal) && model_reason_of_topic(v->scope.reason, t) &&
             (v->scope.word_count == 0 || fnmatch(v->scope.words[0], t->name, 0) == 0)) {
             table_add(&v->table, (struct row){{t->name, 0}, t, &by_topic[i]});
         }
@@ -173,14 +126,15 @@ static bool has_problem(const struct row *row)
     int faulty = 0;
     return model_worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL ||
            count_unresponsive_leaders(row) > 0 || tiering_totals_of(t).failing_count > 0 ||
-           backup_misses_target(backup_totals_of(t)) || mirrors_has_problem(t);
+           view_find_problem(&view_topics, row, false, NULL);
 }
 
 static struct row_rank rank_row(const struct row *row)
 {
     const struct model_topic *t = row->item;
     struct model_throughput sum = model_topic_throughput(t);
-    bool is_quiet = t->is_idle && count_unresponsive_leaders(row) == 0 && !mirrors_has_problem(t);
+    bool is_quiet = t->is_idle && count_unresponsive_leaders(row) == 0 &&
+                    !view_find_problem(&view_topics, row, true, NULL);
     return (struct row_rank){
         !is_quiet && has_problem(row) ? 1 + (int)model_worst_fault(t, &(int){0}) : -t->internal,
         sum.bytes_out.number > 0 ? MAX(sum.rate_milli.number, 1) : sum.rate_milli.number};
@@ -188,17 +142,44 @@ static struct row_rank rank_row(const struct row *row)
 
 const struct view_ops view_topics = {
     .name = "topics",
-    .rows = OBJECT_TOPIC,
-    .pane = PANE_OPENED_VIEW,
+    .position = 30,
+    .is_kept = true,
+    .rows = &object_topic,
+    .pane = pane_opened_view,
     .fields = &topic_fields,
     VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS |
              1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
     .load = load,
-    .head = mirrors_add_head,
-    .exit_status = mirrors_exit_status,
     .has_problem = has_problem,
     .rank = rank_row,
     .cause_kind = CAUSE_TOPIC,
-    .opens = VIEW_PARTITION,
+    .opens = "partition",
+    /* Without a controller, the states of the topics are out of date. */
+    LISTING(.needs = NEEDS_REPLICAS | NEEDS_PARTITIONS | NEEDS_GROUPS,
+            .shell_parts = 1u << MODEL_QUORUM, .polls_topic_settings = true),
 };
+
+void topics_summarize(const struct view *v, struct object_summary *out)
+{
+    static const struct summary_fact facts[] = {{"", "rate_milli", " rec/s"},
+                                                {"last write ", "idle_ms", " ago"},
+                                                {"", "size_bytes", ""},
+                                                {"", "records", " records"},
+                                                {"retention ", "retention_ms", ""},
+                                                {"min ISR ", "min_insync_replicas", ""},
+                                                {0}};
+    const struct model_topic *t = model_find_topic(v->model, v->scope.topic);
+    text_add(out->name, "%s", v->scope.topic);
+    if (t == NULL || t->partition_count == 0) {
+        cell_styled(&out->problem, STYLE_WARNING, t == NULL ? "not found" : t->error);
+        return;
+    }
+    text_add(out->facts, "%s partition%s %s %d", TEXT_COUNT(t->partition_count),
+             text_plural(t->partition_count), text_is_utf8() ? "\u00d7" : "x",
+             model_replication_factor(t->partitions));
+    struct row row = {.item = t, .owner = &(struct topic_readers){.m = v->model}};
+    cell_sparkline(&out->trend, &t->recent_rates, 0);
+    out->trend_label = "writes";
+    object_summary_add_row(&view_topics, v->model, &row, facts, out);
+}

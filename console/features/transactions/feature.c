@@ -2,8 +2,13 @@
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/command.h"
 #include "console/core/text/command_completion.h"
+#include "console/core/ui/page.h"
+#include "console/core/ui/row_actions.h"
+#include "console/core/ui/ui_internal.h"
+#include "console/core/views/screens.h"
 #include "console/core/views/view.h"
 #include "console/features/transactions/kinds.h"
+#include "console/features/transactions/screens.h"
 
 static const struct command_noun nouns[] = {
     {"transaction", "open and hanging ones", .position = 130},
@@ -47,8 +52,45 @@ static const struct placeholder placeholders[] = {
 static const struct feature_grammar grammar = {
     .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
 
+/* Returns the open transaction that blocks the selected row, or NULL. */
+static const struct model_transaction *find_blocking(const struct view *v)
+{
+    const struct row *row = v->ops->group_offset == NULL ? NULL : table_selected(&v->table);
+    const struct model_offset *o = row == NULL ? NULL : v->ops->group_offset(v, row);
+    return o != NULL && o->progress == MODEL_BLOCKED ? transaction_blocking(v->model, o) : NULL;
+}
+
+static const char *require_blocked(const struct object *o)
+{
+    return find_blocking(o->view) != NULL ? NULL : "no transaction blocks it";
+}
+
+static void open_blocking_transaction(struct ui *ui, const struct object *o)
+{
+    const struct model_transaction *t = find_blocking(o->view);
+    ASSERT(t != NULL);
+    view_stack_push(ui, &VIEW_TARGET(&view_transaction, .name = t->name));
+}
+
+static const struct row_action menu[] = {
+    {KINDS(&object_group, &object_partition), "open the blocking transaction",
+     .run = open_blocking_transaction, .find_obstacle = require_blocked, .position = 540},
+
+    {KINDS(&object_transaction), "abort the transaction", "transaction abort {id}",
+     .input = INPUT_CANCEL, .hint = "abort", .position = 600},
+    {.label = nullptr},
+};
+
+static const struct screens screens = {
+    .views = VIEWS(&view_transactions, &view_transaction),
+    .subtabs = SUBTABS({"Cluster", 70, "Transactions", .view = &view_transactions}),
+    .menu = menu,
+    .bundle = BUNDLE_LISTINGS({"transactions.json", "transaction list", false}),
+};
+
 const struct feature feature_transactions = {
     .name = "transactions",
     .grammar = &grammar,
     .actions = actions,
+    .screens = &screens,
 };

@@ -1,8 +1,13 @@
 /* The list of transactions, and the partitions of one transaction. */
+#include "console/base/json_strings.h"
+#include "console/core/app/output/json_output.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/term/column.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/view.h"
+#include "console/features/transactions/screens.h"
 
 static void cell_status(struct cell *c, enum transaction_status status)
 {
@@ -143,7 +148,7 @@ static const struct column partition_columns[] = {
 
 static void load_partitions(struct view *v)
 {
-    const struct model_transaction *t = transaction_find(v->model, v->scope.transaction);
+    const struct model_transaction *t = transaction_find(v->model, v->scope.name);
     for (int i = 0; t != NULL && i < t->partition_count; i++) {
         const struct transaction_partition *p = &t->partitions[i];
         table_add(&v->table, (struct row){{p->topic, p->partition}, p, v->model});
@@ -153,10 +158,11 @@ static void load_partitions(struct view *v)
 static bool open_records(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
     const struct transaction_partition *p = row->item;
-    to->id = VIEW_MESSAGES;
+    to->ops = view_named("messages");
     to->topic = p->topic;
     to->partition = p->partition;
-    to->from = (struct position){POSITION_OFFSET, p->first_offset};
+    to->has_offset = true;
+    to->offset = p->first_offset;
     return model_known(p->first_offset);
 }
 
@@ -179,7 +185,7 @@ static void summarize(const struct model *m, const struct model_transaction *t, 
 
 static void detail_header(const struct view *v, struct view_head *h)
 {
-    const struct model_transaction *t = transaction_find(v->model, v->scope.transaction);
+    const struct model_transaction *t = transaction_find(v->model, v->scope.name);
     if (t == NULL) {
         view_head_text(h, STYLE_WARNING,
                        v->model->parts[MODEL_TRANSACTIONS].state == MODEL_READ
@@ -208,10 +214,14 @@ enum {
 
 DEFINE_RANK(rank_row, void, has_problem(row), MODEL_NONE)
 
+const struct object_kind object_transaction = {NAME_OWN, .placeholder = "TXN"};
+
 const struct view_ops view_transactions = {
     .name = "transactions",
-    .rows = OBJECT_TRANSACTION,
-    .pane = PANE_OPENED_VIEW,
+    .position = 100,
+    .is_kept = true,
+    .rows = &object_transaction,
+    .pane = pane_opened_view,
     .fields = &transaction_fields,
     VIEW_COLUMNS(list_columns),
     .parts = PARTS,
@@ -219,18 +229,40 @@ const struct view_ops view_transactions = {
     .load = load_list,
     .has_problem = has_problem,
     .rank = rank_row,
-    .opens = VIEW_TRANSACTION,
+    .opens = "transaction",
     .head = list_header,
+    LISTING(.needs = NEEDS_LIVE_BROKERS),
 };
+
+static bool exists(const struct view_target *t, const struct model *m, struct err_text *text)
+{
+    return transaction_find(m, t->name) != NULL ||
+           ERR_FAIL(text, false, "transaction %.255s: %s", t->name,
+                    m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
+                        ? "not found"
+                        : "not all transactions could be listed");
+}
+
+static json_t *transaction_json(const struct view *v)
+{
+    const struct model_transaction *t = transaction_find(v->model, v->scope.name);
+    return JSON_ARRAY_OF(one, t, t != NULL,
+                         json_of_struct(&transaction_fields, v->model, v->model, one));
+}
 
 const struct view_ops view_transaction = {
     .name = "transaction",
-    .object = OBJECT_TRANSACTION,
-    .tab = VIEW_TRANSACTIONS,
+    .position = 270,
+    .object = &object_transaction,
+    .tab = "transactions",
     VIEW_COLUMNS(partition_columns),
     .parts = PARTS,
     .rows_from = MODEL_TRANSACTIONS,
     .load = load_partitions,
     .open = open_records,
     .head = detail_header,
+    .exists = exists,
+    .is_read_on_demand = true,
+    LISTING(.json = transaction_json, .csv_fields = &transaction_partition_fields,
+            .csv_lists = {"partitions"}),
 };

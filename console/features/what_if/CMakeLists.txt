@@ -1,1 +1,1 @@
-feature()
+feature(USES feature_transactions)

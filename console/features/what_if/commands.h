@@ -24,5 +24,3 @@ enum err what_if_prepare(struct options *o, struct err_text *text);
 /* Returns CHECK_OK if nothing would be affected, CHECK_CRITICAL if something would, and otherwise
  * CHECK_UNKNOWN. */
 int what_if_run(const struct options *o);
-/* The part of json_document() for the what-if view. */
-struct json_t *what_if_json(const struct model *m, const struct view_target *target);

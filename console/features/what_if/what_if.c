@@ -1,13 +1,15 @@
 #include "console/base/advice.h"
 #include "console/base/json_strings.h"
+#include "console/core/app/output/poll_once.h"
 #include "console/core/app/output/print_action.h"
-#include "console/core/app/output/print_view_once.h"
+#include "console/core/app/output/sampling.h"
 #include "console/core/change_journal/change_file.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/health/voters.h"
 #include "console/core/prediction/outage_report.h"
 #include "console/core/text/outage_text.h"
 #include "console/features/what_if/commands.h"
+#include "console/features/what_if/screens.h"
 
 enum { MAX_ROWS = 20 }; /* In each list of the table format. */
 
@@ -181,12 +183,12 @@ static json_t *json_report(const struct outage_report *r, const char *options, s
         json_clients("transactional_id", r->transactions, r->transaction_count));
 }
 
-json_t *what_if_json(const struct model *m, const struct view_target *target)
+json_t *what_if_json(const struct view *v)
 {
     LOCAL_ARENA(arena);
     struct outage outage;
     json_t *document = NULL;
-    if (outage_select(m, target->rack, target->nodes, &arena, &outage, NULL) == ERR_NONE) {
+    if (outage_select(v->model, v->scope.name, v->state, &arena, &outage, NULL) == ERR_NONE) {
         struct outage_report r = outage_report_of(&outage, &arena);
         document = json_report(&r, "", &arena);
     }

@@ -1,9 +1,14 @@
 /* The what-if view: one row for each partition, group and transactional id that the loss of a rack
  * or of some nodes would affect. */
+#include "console/core/app/output/listing.h"
 #include "console/core/prediction/outage_report.h"
 #include "console/core/term/column.h"
 #include "console/core/text/outage_text.h"
+#include "console/core/ui/ui_internal.h"
 #include "console/core/views/view.h"
+#include "console/features/transactions/transactions.h"
+#include "console/features/what_if/commands.h"
+#include "console/features/what_if/screens.h"
 
 /* The number in the id of a row that is not a partition. */
 enum { GROUP_ROW = -1, TRANSACTION_ROW = -2 };
@@ -84,13 +89,19 @@ static const struct column columns[] = {
     {"remedy", 17, 56, TEXT_LEFT, 0, .value = remedy_value},
 };
 
+/* The target's name is the rack, and its arguments are the nodes; see outage_select(). */
+static void keep_nodes(struct view *v, const void *nodes)
+{
+    v->state = arena_strdup_or_null(&v->scope_arena, nodes);
+}
+
 static void load(struct view *v)
 {
     struct prediction *prediction = arena_alloc(&v->arena, sizeof *prediction);
     struct outage outage;
     v->summary = prediction;
-    prediction->is_valid = outage_select(v->model, v->scope.rack, v->scope.nodes, &v->arena,
-                                         &outage, &prediction->error) == ERR_NONE;
+    prediction->is_valid = outage_select(v->model, v->scope.name, v->state, &v->arena, &outage,
+                                         &prediction->error) == ERR_NONE;
     if (!prediction->is_valid) {
         return;
     }
@@ -134,14 +145,14 @@ static void head(const struct view *v, struct view_head *h)
 static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
     if (row->id.number == GROUP_ROW) {
-        to->id = VIEW_GROUP;
+        to->ops = view_named("group");
         to->group = row->id.name;
     } else if (row->id.number == TRANSACTION_ROW) {
-        to->id = VIEW_TRANSACTION;
-        to->transaction = row->id.name;
+        to->ops = view_named("transaction");
+        to->name = row->id.name;
     } else {
         const struct outage_partition_risk *p = row->item;
-        to->id = VIEW_PARTITION;
+        to->ops = view_named("partition");
         to->topic = row->id.name;
         to->partition = p->partition->partition;
     }
@@ -160,14 +171,15 @@ static bool suggest_replicas(const struct row *row, char out[TEXT_MAX])
 
 static void identify_row(struct object *o)
 {
-    o->kind = o->number == GROUP_ROW         ? OBJECT_GROUP
-              : o->number == TRANSACTION_ROW ? OBJECT_TRANSACTION
-                                             : OBJECT_PARTITION;
+    o->kind = o->number == GROUP_ROW         ? &object_group
+              : o->number == TRANSACTION_ROW ? &object_transaction
+                                             : &object_partition;
 }
 
 const struct view_ops view_what_if = {
     .name = "what-if",
-    .tab = VIEW_BROKERS,
+    .position = 330,
+    .tab = "brokers",
     .identify_row = identify_row,
     VIEW_COLUMNS(columns),
     .parts = OUTAGE_REPORT_PARTS,
@@ -175,4 +187,49 @@ const struct view_ops view_what_if = {
     .head = head,
     .open = open_row,
     .suggest_replicas = suggest_replicas,
+    .create = keep_nodes,
+    .name_prefix = "for rack ",
+    LISTING(.polls_restart_safety = true, .json = what_if_json, .csv_lists = {"partitions"}),
 };
+
+static void open_what_if_for_selection(struct ui *ui)
+{
+    LOCAL_BYTES(ids);
+    struct object o = object_find(ui_view(ui), &object_broker);
+    FOR_EACH(row, o.view->table.rows, o.kind == &object_broker ? o.view->table.row_count : 0) {
+        if (object_includes_row(&o, row)) {
+            bytes_printf(&ids, "%s%lld", ids.size == 0 ? "" : ",", (long long)row->id.number);
+        }
+    }
+    if (ids.size == 0) {
+        UI_INFORM(
+            ui,
+            "select or mark brokers in the brokers view (2), or type :cluster what-if --rack RACK");
+        return;
+    }
+    bytes_append(&ids, "", 1);
+    view_stack_push(ui, &VIEW_TARGET(&view_what_if, .arguments = (const char *)ids.data));
+}
+
+static void what_if_open(struct ui *ui, const char *rack, const char *nodes)
+{
+    if (rack == NULL && nodes == NULL) {
+        open_what_if_for_selection(ui);
+    } else {
+        view_stack_push(ui, &VIEW_TARGET(&view_what_if, .name = rack, .arguments = nodes));
+    }
+}
+
+void what_if_prompt(struct ui *ui, const struct command_call *call)
+{
+    LOCAL_ARENA(arena);
+    struct options o;
+    struct err_text why;
+    if (call->count == 0) {
+        what_if_open(ui, NULL, NULL);
+    } else if (options_parse_prompt(call, &arena, &o, &why) == ERR_NONE) {
+        what_if_open(ui, what_if_options_of(&o)->rack, what_if_options_of(&o)->brokers);
+    } else {
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
+    }
+}

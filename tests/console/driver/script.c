@@ -155,14 +155,13 @@ static enum script_state do_type(struct script *s, const char *args)
 
 static const char *check_wait(const char *args)
 {
-    enum view_id id;
     char copy[1024];
     char *more = NULL;
     snprintf(copy, sizeof copy, "%s", args);
     const char *view = strtok_r(copy, " ", &more);
     bool good = view != NULL && strcmp(view, "for") == 0;
     view = good ? strtok_r(NULL, " ", &more) : NULL;
-    good = view != NULL && view_by_name(view, &id);
+    good = view != NULL && view_find_kept(view) != NULL;
     for (const char *w = strtok_r(NULL, " ", &more); w != NULL; w = strtok_r(NULL, " ", &more)) {
         good = good && strchr(w, '=') != NULL;
     }
@@ -204,13 +203,11 @@ static bool object_matches(const json_t *object, const char *conditions)
 static bool condition_holds(const struct model *m, const char *args)
 {
     char view[64];
-    enum view_id id = VIEW_OVERVIEW;
     args += strcspn(args, " ");
     args += strspn(args, " ");
     size_t size = strcspn(args, " ");
     snprintf(view, sizeof view, "%.*s", (int)size, args);
-    view_by_name(view, &id);
-    json_t *document = json_document(m, &(struct view_target){.id = id, .broker = MODEL_NO_BROKER});
+    json_t *document = json_document(m, &VIEW_TARGET(view_named(view)));
     bool found = json_is_object(document) && object_matches(document, args + size);
     for (size_t i = 0; !found && i < json_array_size(document); i++) {
         found = object_matches(json_array_get(document, i), args + size);
@@ -270,9 +267,11 @@ static const char *check_file(const char *args)
 static void write_model(const struct model *m, FILE *to)
 {
     json_t *all = json_object();
-    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
-        struct view_target target = {.id = (enum view_id)i, .broker = MODEL_NO_BROKER};
-        json_object_set_new(all, view_ops_of(target.id)->name, json_document(m, &target));
+    FOR_EACH_VIEW(ops)
+    {
+        if (ops->is_kept) {
+            json_object_set_new(all, ops->name, json_document(m, &VIEW_TARGET(ops)));
+        }
     }
     json_dumpf(all, to, JSON_INDENT(2));
     fputc('\n', to);

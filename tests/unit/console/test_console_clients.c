@@ -16,6 +16,8 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/text/causes.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/records/records.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -338,7 +340,7 @@ static void test_a_partition_shows_its_writers_keys_and_replicas(void **state)
     poll_twice();
     keys("4/^orders-0\ng\n");
     struct view *v = ui_view(&ui);
-    assert_int_equal(v->id, VIEW_PARTITION);
+    assert_ptr_equal(v->ops, &view_partition);
     assert_true(shows("writer") && shows("shop") && shows("Replicas of orders-0"));
     struct key_sample sample = {0};
     for (int i = 0; i < 2 * KEY_SAMPLE_OFFSETS; i++) {
@@ -346,11 +348,11 @@ static void test_a_partition_shows_its_writers_keys_and_replicas(void **state)
         key_sample_add(&sample, &(struct message){.key.raw = message_text_bytes(key),
                                                   .producer_id = 70 + i % 2});
     }
-    v->keys = mem_alloc(sizeof *v->keys);
-    key_sample_finish(&sample, v->keys);
-    assert_int_equal(v->keys->records, KEY_SAMPLE_OFFSETS);
-    assert_int_equal(v->keys->keys.distinct, KEY_SAMPLE_OFFSETS * 9 / 10 + 1);
-    assert_string_equal(v->keys->keys.top[0].label, "0x686f741b");
+    struct key_summary *summary = v->state = mem_alloc(sizeof *summary);
+    key_sample_finish(&sample, summary);
+    assert_int_equal(summary->records, KEY_SAMPLE_OFFSETS);
+    assert_int_equal(summary->keys.distinct, KEY_SAMPLE_OFFSETS * 9 / 10 + 1);
+    assert_string_equal(summary->keys.top[0].label, "0x686f741b");
     assert_true(shows("10.0%"));
 
     /* Apache Kafka reports no clients. */

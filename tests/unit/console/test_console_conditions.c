@@ -53,13 +53,23 @@ static void test_rows_are_complete(UNUSED void **state)
     }
 }
 
+static bool has_view(const char *name)
+{
+    FOR_EACH_VIEW(ops)
+    {
+        if (str_equal(ops->name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The overview looks a condition's view up by name, but only once that condition occurs. */
 static void test_every_row_names_an_existing_view(UNUSED void **state)
 {
     HEALTH_EACH(id) {
         const char *name = health_condition_of(id)->view;
-        if (name != NULL &&
-            FIND_INDEX(i, VIEW_COUNT, str_equal(view_ops_of((enum view_id)i)->name, name)) < 0) {
+        if (name != NULL && !has_view(name)) {
             fail_msg("there is no view named %s", name);
         }
     }

@@ -13,6 +13,13 @@
 #include "console/core/text/summary_fields.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/facts.h"
+#include "console/features/clients/screens.h"
+#include "console/features/healing/screens.h"
+#include "console/features/mirror/screens.h"
+#include "console/features/overview/screens.h"
+#include "console/features/quorum/screens.h"
+#include "console/features/security/screens.h"
+#include "console/features/settings/screens.h"
 #include "tests/support/test_main.h"
 
 static const char *const unit_names[UNIT_SECTION + 1] = {
@@ -42,13 +49,6 @@ static const char *const unit_names[UNIT_SECTION + 1] = {
     [UNIT_SECTION] = "object",
 };
 
-/* The views whose JSON is not an array of their rows. */
-static const struct field_table *const other_tables[VIEW_COUNT] = {
-    [VIEW_OVERVIEW] = &cluster_fields, [VIEW_QUORUM] = &quorum_fields,
-    [VIEW_HEALING] = &healing_fields,  [VIEW_CONFIGS] = &setting_fields,
-    [VIEW_CLIENTS] = &client_fields,
-};
-
 enum { MAX_TABLES = 96 };
 
 struct document {
@@ -58,9 +58,19 @@ struct document {
     int count;
 };
 
-static const struct field_table *table_of(enum view_id id)
+static const struct field_table *table_of(const struct view_ops *ops)
 {
-    return other_tables[id] != NULL ? other_tables[id] : view_ops_of(id)->fields;
+    /* The views whose JSON is not an array of their rows. */
+    const struct {
+        const char *view;
+        const struct field_table *fields;
+    } others[] = {{"overview", &cluster_fields},
+                  {"quorum", &quorum_fields},
+                  {"self-healing", &healing_fields},
+                  {"configs", &setting_fields},
+                  {"clients", &client_fields}};
+    int at = FIND_INDEX(i, ARRAY_LENGTH(others), str_equal(others[i].view, ops->name));
+    return at >= 0 ? others[at].fields : ops->fields;
 }
 
 /* Returns the key under which the table has been described, or NULL. */
@@ -125,11 +135,12 @@ static bool expand_marker(struct document *d, const char *line)
     const struct named_table *other =
         ARRAY_FIND(t, others, ARRAY_LENGTH(others), str_equal(t->name, name));
     const struct field_table *listing = other != NULL ? other->fields : NULL;
-    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
-        const struct field_table *t = listing != NULL ? listing : table_of(id);
-        if (t != NULL && (t == listing || strcmp(view_ops_of(id)->name, name) == 0)) {
+    FOR_EACH_VIEW(ops)
+    {
+        const struct field_table *t = listing != NULL ? listing : table_of(ops);
+        if (t != NULL && (t == listing || strcmp(ops->name, name) == 0)) {
             bytes_printf(&d->text, "| Field | Unit | Column | Meaning |\n|---|---|---|---|\n");
-            describe_table(d, t, other != NULL ? other->name : view_ops_of(id)->name, NULL, "");
+            describe_table(d, t, other != NULL ? other->name : ops->name, NULL, "");
             return true;
         }
     }
@@ -152,8 +163,9 @@ static void test_json_reference_is_current(void **state)
             is_generated = expand_marker(&d, line);
         }
     }
-    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
-        assert_true(table_of(id) == NULL || find_described(&d, table_of(id)) != NULL);
+    FOR_EACH_VIEW(ops)
+    {
+        assert_true(table_of(ops) == NULL || find_described(&d, table_of(ops)) != NULL);
     }
     if (getenv("REGENERATE") != NULL) {
         FILE *out = fopen(JSON_REFERENCE, "w");
@@ -170,9 +182,10 @@ static void test_json_reference_is_current(void **state)
 static void test_every_column_has_a_source(void **state)
 {
     (void)state;
-    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
-        for (int i = 0; i < view_ops_of(id)->column_count; i++) {
-            struct column column = column_bind(view_ops_of(id)->columns[i]);
+    FOR_EACH_VIEW(ops)
+    {
+        for (int i = 0; i < ops->column_count; i++) {
+            struct column column = column_bind(ops->columns[i]);
             assert_true(column.field != NULL || column.value != NULL);
         }
     }

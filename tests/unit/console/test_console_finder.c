@@ -11,7 +11,19 @@
 #include "console/core/snapshot/timeline.h"
 #include "console/core/term/screen.h"
 #include "console/core/text/name_match.h"
+#include "console/features/brokers/screens.h"
+#include "console/features/changes/screens.h"
+#include "console/features/clients/screens.h"
 #include "console/features/connect/facts.h"
+#include "console/features/groups/screens.h"
+#include "console/features/overview/screens.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/quorum/screens.h"
+#include "console/features/records/screens.h"
+#include "console/features/records/screens/record_view.h"
+#include "console/features/schemas/screens.h"
+#include "console/features/transactions/screens.h"
+#include "console/features/what_if/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -115,7 +127,7 @@ static void test_arguments_start_from_the_selected_row(UNUSED void **state)
     keys("\n");
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
     keys(":groups\n:mute\n\n");
-    assert_null(ui.mute_group);
+    assert_true(ui.prompt.open || ui.message[0] != '\0');
     assert_int_equal(mismatches, 0);
 }
 
@@ -215,10 +227,10 @@ static void test_the_best_of_many_names_is_kept(UNUSED void **state)
 }
 
 /* Moves down the list of the empty prompt to the view, and presses Enter. */
-static void choose_view(enum view_id id)
+static void choose_view(const struct view_ops *ops)
 {
     /* These show a row of another view, and have no name that could be typed. */
-    if (id == VIEW_DIR_REPLICAS || id == VIEW_CLIENT || id == VIEW_INCIDENT) {
+    if (ops == &view_dir_replicas || ops == &view_client || ops == &view_incident) {
         keys(":open\n");
         return;
     }
@@ -230,21 +242,21 @@ static void choose_view(enum view_id id)
         press(KEY_CODE_DOWN);
         struct name_query q = name_match_parse(&arena, ui.prompt.text);
         assert_true(command_resolve(ui.grammar, q.words, q.count, &call));
-        if (command_view(call.command) == view_ops_of(id) &&
-            call.command->access != COMMAND_WRITES) {
+        if (command_view(call.command) == ops && call.command->access != COMMAND_WRITES) {
             assert_true(shows(TEXT_FORMAT("  %s  ", ui.prompt.text)));
             keys("\n");
             return;
         }
     }
-    fail_msg("no command opens the view %s", view_ops_of(id)->name);
+    fail_msg("no command opens the view %s", ops->name);
 }
 
 static void test_every_view_before_the_first_snapshot(UNUSED void **state)
 {
-    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
-        choose_view(id);
-        assert_true(ui_view(&ui)->id == id || ui.prompt.open || ui.message[0] != '\0');
+    FOR_EACH_VIEW(ops)
+    {
+        choose_view(ops);
+        assert_true(ui_view(&ui)->ops == ops || ui.prompt.open || ui.message[0] != '\0');
         free(dump());
         keys("\033");
     }
@@ -277,44 +289,47 @@ static void test_every_view_is_reached(UNUSED void **state)
 {
     /* A view of one object needs the keys that select a row, or else arguments. */
     static const struct {
+        const char *view;
         const char *select;
         const char *arguments;
-    } ways[VIEW_COUNT] = {
-        [VIEW_GROUP].select = "5",
-        [VIEW_GROUP_MEMBERS].select = ":workers\n",
-        [VIEW_GROUP_TASKS].select = "5",
-        [VIEW_GROUP_TOPOLOGY].arguments = "workers\n",
-        [VIEW_MESSAGES].select = "4",
-        [VIEW_MESSAGE].select = ":messages orders\n",
-        [VIEW_SCHEMA].select = ":schema describe s\n",
-        [VIEW_TRANSACTION].arguments = "payments\n",
-        [VIEW_DIR_REPLICAS].select = ":log-dirs\n",
-        [VIEW_CLIENT].select = ":clients\n",
-        [VIEW_PARTITION].select = "4",
-        [VIEW_WHAT_IF].select = "2",
-        [VIEW_CHANGE].arguments = "last\n",
-        [VIEW_INCIDENT].select = ":events\n",
-        [VIEW_CONNECTOR].select = ":connectors\n",
-        [VIEW_CONNECTOR_OFFSETS].select = ":rchiv\n",
+    } ways[] = {
+        {"group", .select = "5"},
+        {"members of group", .select = ":workers\n"},
+        {"tasks of group", .select = "5"},
+        {"topics of group", .arguments = "workers\n"},
+        {"messages", .select = "4"},
+        {"message", .select = ":messages orders\n"},
+        {"schema", .select = ":schema describe s\n"},
+        {"transaction", .arguments = "payments\n"},
+        {"replicas", .select = ":log-dirs\n"},
+        {"client", .select = ":clients\n"},
+        {"partition", .select = "4"},
+        {"what-if", .select = "2"},
+        {"change", .arguments = "last\n"},
+        {"incident", .select = ":events\n"},
+        {"connector", .select = ":connectors\n"},
+        {"connector-offsets", .select = ":rchiv\n"},
     };
     char directory[] = "/tmp/barnabas-finder-XXXXXX";
     assert_non_null(mkdtemp(directory));
     setenv("XDG_STATE_HOME", directory, 1);
     ui.journal = change_journal_new();
     show_every_kind();
-    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
-        keys(id == VIEW_QUORUM ? ":tokens\n" : ":quorum\n");
-        keys(text_or(ways[id].select, ""));
-        if (ui_view(&ui)->records != NULL) {
-            record_list_add(ui_view(&ui)->records,
+    FOR_EACH_VIEW(ops)
+    {
+        keys(ops == &view_quorum ? ":tokens\n" : ":quorum\n");
+        int way = FIND_INDEX(i, ARRAY_LENGTH(ways), str_equal(ways[i].view, ops->name));
+        keys(way < 0 ? "" : text_or(ways[way].select, ""));
+        if (record_view_list(ui_view(&ui)) != NULL) {
+            record_list_add(record_view_list(ui_view(&ui)),
                             &(struct message){.key.raw = message_text_bytes("k"),
                                               .value.raw = message_text_bytes("v")});
             view_reload(ui_view(&ui));
         }
-        choose_view(id);
-        keys(text_or(ways[id].arguments, ""));
-        if (ui_view(&ui)->id != id || ui.prompt.open) {
-            fail_msg(":%s did not open %s: %s", ui.prompt.text, view_ops_of(id)->name, ui.message);
+        choose_view(ops);
+        keys(way < 0 ? "" : text_or(ways[way].arguments, ""));
+        if (ui_view(&ui)->ops != ops || ui.prompt.open) {
+            fail_msg(":%s did not open %s: %s", ui.prompt.text, ops->name, ui.message);
         }
     }
     change_journal_free(ui.journal);

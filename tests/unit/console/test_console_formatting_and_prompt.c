@@ -17,6 +17,10 @@
 #include "console/core/term/prompt.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
+#include "console/features/brokers/screens.h"
+#include "console/features/groups/screens.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -236,7 +240,7 @@ static void test_json_holds_null_for_the_unknown(void **state)
     char *text = NULL;
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
-    json_print(m, &(struct view_target){.id = VIEW_PARTITIONS, .broker = MODEL_NO_BROKER},
+    json_print(m, &(struct view_target){.ops = &view_partitions, .broker = MODEL_NO_BROKER},
                &(struct gaps){0}, to);
     fclose(to);
     assert_non_null(strstr(text, "\"leader\": null"));
@@ -245,7 +249,7 @@ static void test_json_holds_null_for_the_unknown(void **state)
     assert_null(strstr(text, "-92233720"));
     free(text);
     to = open_memstream(&text, &size);
-    json_print(m, &(struct view_target){.id = VIEW_GROUPS, .broker = MODEL_NO_BROKER},
+    json_print(m, &(struct view_target){.ops = &view_groups, .broker = MODEL_NO_BROKER},
                &(struct gaps){0}, to);
     fclose(to);
     assert_non_null(strstr(text, "\"members\": null"));
@@ -253,14 +257,18 @@ static void test_json_holds_null_for_the_unknown(void **state)
     assert_non_null(strstr(text, "\"committed\": 60"));
     free(text);
     to = open_memstream(&text, &size);
-    json_print(m, &(struct view_target){.id = VIEW_TOPICS, .broker = MODEL_NO_BROKER},
+    json_print(m, &(struct view_target){.ops = &view_topics, .broker = MODEL_NO_BROKER},
                &(struct gaps){0}, to);
     fclose(to);
     assert_non_null(strstr(text, "evil\\u001B[2Jname\xef\xbf\xbd"));
     free(text);
-    for (int id = 0; id < VIEW_NAMED_COUNT; id++) {
+    FOR_EACH_VIEW(ops)
+    {
+        if (!ops->is_kept) {
+            continue;
+        }
         to = open_memstream(&text, &size);
-        json_print(m, &(struct view_target){.id = (enum view_id)id, .broker = MODEL_NO_BROKER},
+        json_print(m, &(struct view_target){.ops = ops, .broker = MODEL_NO_BROKER},
                    &(struct gaps){0}, to);
         fclose(to);
         free(text);
@@ -289,12 +297,12 @@ static void test_output_cannot_run_formulas_or_control_a_terminal(void **state)
     free(text);
 }
 
-static void assert_csv_has(const struct model *m, enum view_id id, const char *expected)
+static void assert_csv_has(const struct model *m, const struct view_ops *ops, const char *expected)
 {
     char *text = NULL;
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
-    struct view *v = view_new(&(struct view_target){.id = id, .broker = MODEL_NO_BROKER});
+    struct view *v = view_new(&(struct view_target){.ops = ops, .broker = MODEL_NO_BROKER});
     view_show(v, m);
     csv_print(v, &(struct gaps){0}, to);
     fclose(to);
@@ -315,9 +323,9 @@ static void test_csv_quoting(void **state)
     m->brokers[1].rack = "up\nand\033[2J";
     m->brokers[2].rack = memset(long_name, 'x', sizeof long_name - 1);
     model_freeze(m);
-    assert_csv_has(m, VIEW_BROKERS, ",\"say \"\"a,b\"\"\",");
-    assert_csv_has(m, VIEW_BROKERS, ",up?and?[2J,");
-    assert_csv_has(m, VIEW_BROKERS, long_name);
+    assert_csv_has(m, &view_brokers, ",\"say \"\"a,b\"\"\",");
+    assert_csv_has(m, &view_brokers, ",up?and?[2J,");
+    assert_csv_has(m, &view_brokers, long_name);
     model_unref(m);
     model_unref(fixture);
 }
@@ -326,9 +334,9 @@ static void test_csv_holds_numbers_in_full(void **state)
 {
     (void)state;
     const struct model *m = fixture_model();
-    assert_csv_has(m, VIEW_LOG_DIRS, ",size_bytes,disk_total_bytes,disk_usable_bytes,damage.");
-    assert_csv_has(m, VIEW_LOG_DIRS, ",536870912,,");
-    assert_csv_has(m, VIEW_PARTITIONS, ",1|2|3,");
+    assert_csv_has(m, &view_log_dirs, ",size_bytes,disk_total_bytes,disk_usable_bytes,damage.");
+    assert_csv_has(m, &view_log_dirs, ",536870912,,");
+    assert_csv_has(m, &view_partitions, ",1|2|3,");
     model_unref(m);
 }
 

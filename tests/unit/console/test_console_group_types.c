@@ -21,6 +21,7 @@
 #include "console/core/snapshot/groups/group_obstacle.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/text/causes.h"
+#include "console/features/groups/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -228,7 +229,7 @@ static void test_screens(void **state)
     keys("atopology\n");
     check("streams-topology");
     keys("alag\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_group);
     keys("5j\n");
     check("share-group");
     keys("amembers\n");

@@ -19,6 +19,7 @@
 #include "console/core/snapshot/groups/commit_history.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/causes.h"
+#include "console/features/brokers/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -478,7 +479,7 @@ static void test_the_remedy_key_opens_the_evidence_of_a_stopped_broker(UNUSED vo
     stop_broker(m, 3, NOW_MS - 6000);
     show(m);
     keys("*");
-    assert_int_equal(ui_view(&ui)->id, VIEW_BROKERS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_brokers);
     assert_false(ui.prompt.open);
 }
 

@@ -10,6 +10,13 @@
 #include "console/core/snapshot/draft.h"
 #include "console/core/ui/ui.h"
 #include "console/core/ui/ui_internal.h"
+#include "console/features/groups/screens.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/quorum/screens.h"
+#include "console/features/records/screens.h"
+#include "console/features/records/screens/record_view.h"
+#include "console/features/settings/screens.h"
+#include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -193,7 +200,7 @@ static void test_covered_screens_keep_no_snapshot(void **state)
     assert_int_equal(model->refs, 1);
     keys("-");
     const struct table *t = &ui_view(&ui)->table;
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_partitions);
     assert_string_equal(table_selected(t)->id.name, "orders");
     assert_int_equal(table_selected(t)->id.number, 0);
     /* Partition orders-1 must still be marked after the user returns to this screen. */
@@ -257,7 +264,7 @@ static void test_keys_that_begin_a_command(void **state)
     assert_int_equal(ui.interval_ms, 2000);
     keys("ainterval\n3");
     assert_int_equal(ui.interval_ms, 5000);
-    assert_int_equal(ui_view(&ui)->id, VIEW_CONFIGS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_configs);
 }
 
 /* An open confirmation dialog keeps its partition when the table behind it changes. If the
@@ -310,7 +317,7 @@ static void test_the_help_has_every_key_and_command(void **state)
     for (int view = '1'; view <= '9'; view++) {
         ui_key(&ui, view, ROWS);
         keys("?/.\n");
-        assert_int_equal(ui_view(&ui)->id, VIEW_HELP);
+        assert_ptr_equal(ui_view(&ui)->ops, &view_help);
         for (int i = 0; i < count; i++) {
             assert_true(help_lists(&bindings[i]));
         }
@@ -327,20 +334,20 @@ static void test_list_and_describe_commands_open_their_views(void **state)
     (void)state;
     static const struct {
         const char *keys;
-        enum view_id view;
-    } cases[] = {{":topic list\n", VIEW_TOPICS},
-                 {":topic describe --config orders\n", VIEW_CONFIGS},
-                 {":broker describe 1\n", VIEW_PARTITIONS},
-                 {":quorum describe\n", VIEW_QUORUM},
-                 {":group describe audit\n", VIEW_GROUP},
-                 {":topic consume orders --from=2h --key 7\n", VIEW_MESSAGES}};
+        const struct view_ops *view;
+    } cases[] = {{":topic list\n", &view_topics},
+                 {":topic describe --config orders\n", &view_configs},
+                 {":broker describe 1\n", &view_partitions},
+                 {":quorum describe\n", &view_quorum},
+                 {":group describe audit\n", &view_group},
+                 {":topic consume orders --from=2h --key 7\n", &view_messages}};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         keys(cases[i].keys);
-        assert_int_equal(ui_view(&ui)->id, cases[i].view);
+        assert_ptr_equal(ui_view(&ui)->ops, cases[i].view);
     }
-    assert_int_equal(ui_view(&ui)->records->query.from.kind, POSITION_TIME);
-    assert_int_equal(ui_view(&ui)->records->query.term_count, 1);
+    assert_int_equal(record_view_list(ui_view(&ui))->query.from.kind, POSITION_TIME);
+    assert_int_equal(record_view_list(ui_view(&ui))->query.term_count, 1);
 }
 
 static void test_open_by_name(void **state)
@@ -348,13 +355,13 @@ static void test_open_by_name(void **state)
     (void)state;
     ui_show(&ui, model);
     keys("1:group audit\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_group);
     assert_string_equal(ui_view(&ui)->scope.group, "audit");
     keys("1:topic orders\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_partition);
     assert_string_equal(ui_view(&ui)->scope.topic, "orders");
     keys("1:broker 2\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_partitions);
     assert_int_equal(ui_view(&ui)->scope.broker, 2);
 }
 
@@ -426,7 +433,7 @@ static void test_explicit_and_default_command_targets(void **state)
         assert_string_equal(ui.message, invalid[i][1]);
     }
     keys("1:topic consume --from 1 --limit 100 orders:0\n");
-    assert_non_null(ui_view(&ui)->records);
+    assert_non_null(record_view_list(ui_view(&ui)));
     assert_true(starts_with(ui.message, "--limit applies only in a shell"));
 }
 
@@ -462,7 +469,12 @@ static void test_every_completion_is_a_command(void **state)
     ui_show(&ui, model);
     keys(":\033");
     int count = ui.prompt.choices.count;
-    assert_true(count > VIEW_NAMED_COUNT);
+    int kept_count = 0;
+    FOR_EACH_VIEW(ops)
+    {
+        kept_count += ops->is_kept;
+    }
+    assert_true(count > kept_count);
     for (int i = 0; i < count; i++) {
         keys(":");
         for (int tab = 0; tab <= i; tab++) {

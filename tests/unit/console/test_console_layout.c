@@ -10,6 +10,7 @@
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/lag_history.h"
+#include "console/features/brokers/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -139,7 +140,7 @@ static void test_the_help_is_short_and_leads_to_every_entry(void **state)
     assert_true(shows("help: Short forms"));
     assert_true(shows("topic list"));
     keys("?");
-    assert_int_equal(ui_view(&ui)->id, VIEW_BROKERS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_brokers);
 }
 
 TEST_MAIN()

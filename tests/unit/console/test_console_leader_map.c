@@ -8,6 +8,7 @@
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/ui/ui_internal.h"
+#include "console/features/partitions/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -120,9 +121,9 @@ static void test_the_cursor_starts_on_the_worst_cell_and_stays(UNUSED void **sta
     expect_cursor(KEY_CODE_LEFT, "leader 1");
     expect_cursor('G', "leader 5");
     expect_cursor(KEY_CODE_RIGHT, "leader 5, follower 1");
-    view_stack_push(&ui, &(struct view_target){VIEW_LEADERS, .broker = 3});
+    view_stack_push(&ui, &(struct view_target){&view_leaders, .broker = 3});
     expect_cursor(0, "leader 3, follower 4");
-    view_stack_push(&ui, &(struct view_target){VIEW_LEADERS, .broker = 2});
+    view_stack_push(&ui, &(struct view_target){&view_leaders, .broker = 2});
     expect_cursor(0, "leader 2");
 }
 

@@ -17,8 +17,18 @@
 #include "console/core/ui/row_actions.h"
 #include "console/core/ui/ui_internal.h"
 #include "console/features/backups/facts.h"
+#include "console/features/backups/screens.h"
+#include "console/features/changes/screens.h"
 #include "console/features/connect/facts.h"
+#include "console/features/groups/screens.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/records/scan/message.h"
+#include "console/features/records/screens.h"
+#include "console/features/security/screens.h"
+#include "console/features/set_aside/screens.h"
+#include "console/features/settings/screens.h"
 #include "console/features/topics/kinds.h"
+#include "console/features/what_if/screens.h"
 #include "tests/console/driver/headless_screen.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -61,15 +71,24 @@ static void test_the_first_help_page_shows_all_of_at_most_25_letters(UNUSED void
     assert_in_range(letters, 20, 25);
 }
 
+static bool applies_to(const struct row_action *a, const struct object_kind *kind)
+{
+    return kind != NULL &&
+           (ARRAY_CONTAINS(a->kinds, ARRAY_LENGTH(a->kinds), kind) || applies_to(a, kind->base));
+}
+
 static void test_a_key_has_one_meaning_for_each_kind(UNUSED void **state)
 {
-    unsigned kinds[INPUT_COUNT] = {0};
-    for (const struct row_action *a = row_actions; a->label != NULL; a++) {
-        assert_true(a->input == INPUT_NONE || (kinds[a->input] & a->kinds) == 0);
-        kinds[a->input] |= a->kinds;
+    bool is_used[INPUT_COUNT] = {false};
+    for (const struct row_action *a = row_actions_all(); a->label != NULL; a++) {
+        for (const struct row_action *b = row_actions_all(); b->label != NULL; b++) {
+            assert_true(a == b || a->input == INPUT_NONE || a->input != b->input ||
+                        !ARRAY_ANY(kind, a->kinds, ARRAY_LENGTH(a->kinds), applies_to(b, *kind)));
+        }
+        is_used[a->input] = true;
     }
     for (int input = INPUT_FIRST_OF_OBJECT; input < INPUT_COUNT; input++) {
-        assert_int_not_equal(kinds[input], 0);
+        assert_true(is_used[input]);
     }
 }
 
@@ -124,23 +143,24 @@ static void add_sample_row(struct view *v)
                                                .quota = "total.topics",
                                                .prefix = "a"};
     static const struct {
-        enum object_kind kind;
+        const struct object_kind *kind;
         const char *name;
         const void *item;
-    } samples[] = {{OBJECT_DAMAGE, "orders", &range}, {OBJECT_SET_ASIDE, "gone", &item},
-                   {OBJECT_ACL, "acl", &acl},         {OBJECT_QUOTA, "quota", &quota},
-                   {OBJECT_POLICY, "rule", &rule},    {OBJECT_RECORD, "orders", &record},
+    } samples[] = {{&object_damage, "orders", &range}, {&object_set_aside, "gone", &item},
+                   {&object_acl, "acl", &acl},         {&object_quota, "quota", &quota},
+                   {&object_policy, "rule", &rule},    {&object_record, "orders", &record},
 
-                   {OBJECT_CHANGE, CHANGE_ID, NULL},  {OBJECT_USER, "User:alice", NULL},
-                   {OBJECT_TOKEN, "token1", NULL},    {OBJECT_CONTEXT, "prod", NULL},
-                   {OBJECT_LOGGER, "root", NULL},     {OBJECT_FEATURE, "group.version", NULL},
-                   {OBJECT_REPLICA, "orders", NULL},  {OBJECT_BACKUP, "orders", NULL}};
-    enum object_kind kind = view_target_section(&v->scope).rows;
+                   {&object_change, CHANGE_ID, NULL},  {&object_user, "User:alice", NULL},
+                   {&object_token, "token1", NULL},    {&object_context, "prod", NULL},
+                   {&object_logger, "root", NULL},     {&object_feature, "group.version", NULL},
+                   {&object_replica, "orders", NULL},  {&object_backup, "orders", NULL}};
+    const struct object_kind *kind = view_target_section(&v->scope).rows;
     int at = FIND_INDEX(i, ARRAY_LENGTH(samples), samples[i].kind == kind);
     /* A view of several kinds tells them apart by the number in the row's id. */
-    int64_t number = kind == OBJECT_TOKEN    ? MODEL_NO_BROKER - 1
-                     : v->id == VIEW_CONFIGS ? (int)kind
-                                             : 1;
+    int64_t number = kind == &object_token     ? MODEL_NO_BROKER - 1
+                     : kind == &object_feature ? CONFIGS_FEATURE_ROW
+                     : kind == &object_setting ? CONFIGS_SETTING_ROW
+                                               : 1; /* Also CONFIGS_LOGGER_ROW. */
     if (at >= 0 && v->table.row_count == 0) {
         table_begin(&v->table);
         table_add(&v->table,
@@ -150,26 +170,28 @@ static void add_sample_row(struct view *v)
 }
 
 /* Starts a new console on the view. `owner` is the kind whose settings a view of settings shows. */
-static void open_view(enum view_id id, const struct view_section *section, enum object_kind owner)
+static void open_view(const struct view_ops *ops, const struct view_section *section,
+                      const struct object_kind *owner)
 {
-    const struct view_ops *ops = view_ops_of(id);
-    enum object_kind kind =
-        ops->rows == OBJECT_SETTING && section != &section_features ? owner : ops->object;
-    const char *name = kind == OBJECT_GROUP       ? "workers"
-                       : kind == OBJECT_CHANGE    ? CHANGE_ID
-                       : kind == OBJECT_DIRECTORY ? "/a"
-                                                  : "orders";
-    struct view_target to = VIEW_TARGET(id, .section = section, .nodes = "1",
-                                        .message = ops->rows == OBJECT_RECORD ? NULL : &record);
+    const struct object_kind *kind =
+        ops->rows == &object_setting && section != &section_features ? owner : ops->object;
+    const char *name = kind == &object_group       ? "workers"
+                       : kind == &object_change    ? CHANGE_ID
+                       : kind == &object_directory ? "/a"
+                                                   : "orders";
+    struct view_target to = VIEW_TARGET(ops, .section = section,
+                                        .arguments = ops == &view_what_if   ? "1"
+                                                     : ops == &view_message ? (const void *)&record
+                                                                            : NULL);
     object_limit_target(&(struct object){kind, name, .number = 1}, &to);
-    to.group = ops->rows == OBJECT_RECORD ? "workers" : to.group;
+    to.group = ops->rows == &object_record ? "workers" : to.group;
     ui_free(&ui);
     ui_init(&ui, command_table(), "127.0.0.1:9092", 2000);
     ui.journal = journal;
     show_busy_cluster();
     view_stack_push(&ui, &to);
     add_sample_row(ui_view(&ui));
-    if (ops->rows == OBJECT_TOPIC || ops->rows == OBJECT_BACKUP) {
+    if (ops->rows == &object_topic || ops->rows == &object_backup) {
         keys("/orders\n");
     }
 }
@@ -199,7 +221,7 @@ static bool choose_entry(const struct row_action *a)
 {
     const struct command *c = a->line != NULL ? resolve(a->line) : NULL;
     keys("\n");
-    if (ui.picker.open) {
+    if (ui.picker != NULL) {
         keys("\n");
     }
     if (ui.prompt.open) {
@@ -218,22 +240,33 @@ static bool choose_entry(const struct row_action *a)
     return ui.message[0] == '\0' || ui.message_style != STYLE_WARNING;
 }
 
+static bool reach_from(const struct row_action *a, struct view_target to)
+{
+    const struct object_kind *rows = view_target_section(&to).rows;
+    if (!applies_to(a, rows) && !applies_to(a, to.ops->object) && !applies_to(a, &object_screen)) {
+        return false;
+    }
+    open_view(to.ops, to.section, rows == &object_logger ? &object_broker : &object_topic);
+    assert_true(select_entry(a));
+    setenv("EDITOR", "vi", 1);
+    ui.has_terminal = a->input == INPUT_EDIT; /* Without an editor, p opens the prompt. */
+    return choose_entry(a);
+}
+
 static bool reach(const struct row_action *a)
 {
-    const struct view_target sections[] = {{VIEW_CONFIGS, .section = &section_loggers},
-                                           {VIEW_CONFIGS, .section = &section_features},
-                                           {VIEW_LIMITS, .section = &section_policies}};
-    for (size_t i = 0; i < VIEW_COUNT + ARRAY_LENGTH(sections); i++) {
-        struct view_target to =
-            i < VIEW_COUNT ? VIEW_TARGET((enum view_id)i) : sections[i - VIEW_COUNT];
-        enum object_kind rows = view_target_section(&to).rows;
-        if ((a->kinds & (rows | view_ops_of(to.id)->object | OBJECT_SCREEN)) != 0) {
-            open_view(to.id, to.section, rows == OBJECT_LOGGER ? OBJECT_BROKER : OBJECT_TOPIC);
-            assert_true(select_entry(a));
-            ui.has_editor = a->input == INPUT_EDIT; /* Without an editor, p opens the prompt. */
-            if (choose_entry(a)) {
-                return true;
-            }
+    const struct view_target sections[] = {{&view_configs, .section = &section_loggers},
+                                           {&view_configs, .section = &section_features},
+                                           {&view_limits, .section = &section_policies}};
+    FOR_EACH_VIEW(ops)
+    {
+        if (reach_from(a, VIEW_TARGET(ops))) {
+            return true;
+        }
+    }
+    FOR_EACH(to, sections, ARRAY_LENGTH(sections)) {
+        if (reach_from(a, *to)) {
+            return true;
         }
     }
     print_error("no menu leads to \"%s\": %s\n", a->label, ui.message);
@@ -244,7 +277,7 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
 {
     bool is_reached[MAX_ROWS] = {false};
     int missing = 0;
-    for (const struct row_action *a = row_actions; a->label != NULL; a++) {
+    for (const struct row_action *a = row_actions_all(); a->label != NULL; a++) {
         has_stopped_broker = str_equal(a->label, "unregister");
         missing += !reach(a);
         if (a->line != NULL) {
@@ -255,7 +288,7 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
         /* A menu has the verb that does the same as --off. */
         if (c->action != NULL && !ends_with(c->name, " --off") &&
             !is_reached[c - command_table()->commands]) {
-            print_error("%s has no row in row_actions.c\n", c->name);
+            print_error("%s has no row in any menu\n", c->name);
             missing++;
         }
     }
@@ -266,11 +299,12 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
 static void test_every_entry_works_in_every_state_of_a_list(UNUSED void **state)
 {
     static const char *const preparations[] = {NULL, "/no such row\n", "  "};
-    for (enum view_id id = 0; id < VIEW_COUNT; id++) {
-        const struct view_ops *ops = view_ops_of(id);
-        for (const struct row_action *a = row_actions; a->label != NULL; a++) {
-            FOR_EACH(typed, preparations, (a->kinds & (ops->rows | ops->object)) != 0 ? 3 : 0) {
-                open_view(id, NULL, OBJECT_BROKER);
+    FOR_EACH_VIEW(ops)
+    {
+        for (const struct row_action *a = row_actions_all(); a->label != NULL; a++) {
+            FOR_EACH(typed, preparations,
+                     applies_to(a, ops->rows) || applies_to(a, ops->object) ? 3 : 0) {
+                open_view(ops, NULL, &object_broker);
                 view_show(ui_view(&ui), *typed != NULL ? ui.model : NULL);
                 keys(text_or(*typed, ""));
                 assert_true(select_entry(a));
@@ -364,7 +398,7 @@ static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **s
     keys("\177\177m\n");
     assert_string_equal(ui.prompt.text, "partition reassign orders-0 1,2,3");
     keys("\033aL");
-    assert_true(ui.picker.open);
+    assert_true(ui.picker != NULL);
 }
 
 static void test_the_menu_never_passes_to_another_row(UNUSED void **state)
@@ -415,7 +449,7 @@ static void test_a_name_never_selects_a_form(UNUSED void **state)
     model_find_topic(m, "orders")->name = "--partitions";
     show(m);
     keys("5/members\nalag\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_group);
     assert_string_equal(ui_view(&ui)->scope.group, "--members");
     keys("3/-partitions\naadd\n12\n");
     assert_ptr_equal(ui.action.spec.ops, &action_topic_grow);

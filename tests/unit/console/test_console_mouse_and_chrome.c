@@ -6,6 +6,19 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/features/backups/screens.h"
+#include "console/features/brokers/screens.h"
+#include "console/features/changes/screens.h"
+#include "console/features/clients/screens.h"
+#include "console/features/groups/screens.h"
+#include "console/features/healing/screens.h"
+#include "console/features/overview/screens.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/quorum/screens.h"
+#include "console/features/security/screens.h"
+#include "console/features/settings/screens.h"
+#include "console/features/topics/screens.h"
+#include "console/features/transactions/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -52,29 +65,29 @@ static void test_every_tab_has_a_name_and_responds_to_a_click(void **state)
     (void)state;
     static const struct {
         const char *label;
-        enum view_id view;
+        const struct view_ops *view;
         int row;
-    } tabs[] = {{"Brokers", VIEW_BROKERS, 2},
-                {"Topics", VIEW_TOPICS, 2},
-                {"Partitions", VIEW_PARTITIONS, 2},
-                {"Groups", VIEW_GROUPS, 2},
-                {"Events", VIEW_EVENTS, 3},
-                {"Clients", VIEW_CLIENTS, 3},
-                {"Cluster", VIEW_QUORUM, 3},
-                {"Moves", VIEW_REASSIGNMENTS, 4},
-                {"Settings", VIEW_CONFIGS, 4},
-                {"Disks", VIEW_LOG_DIRS, 4},
-                {"Transactions", VIEW_TRANSACTIONS, 4},
-                {"Healing", VIEW_HEALING, 4},
-                {"Backups", VIEW_BACKUPS, 4},
-                {"Changes", VIEW_CHANGES, 4},
-                {"Security", VIEW_USERS, 3},
-                {"Limits", VIEW_LIMITS, 4}};
+    } tabs[] = {{"Brokers", &view_brokers, 2},
+                {"Topics", &view_topics, 2},
+                {"Partitions", &view_partitions, 2},
+                {"Groups", &view_groups, 2},
+                {"Events", &view_events, 3},
+                {"Clients", &view_clients, 3},
+                {"Cluster", &view_quorum, 3},
+                {"Moves", &view_reassignments, 4},
+                {"Settings", &view_configs, 4},
+                {"Disks", &view_log_dirs, 4},
+                {"Transactions", &view_transactions, 4},
+                {"Healing", &view_healing, 4},
+                {"Backups", &view_backups, 4},
+                {"Changes", &view_changes, 4},
+                {"Security", &view_users, 3},
+                {"Limits", &view_limits, 4}};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof tabs / sizeof *tabs; i++) {
         assert_int_equal(find(tabs[i].label).row, tabs[i].row);
         click(tabs[i].label);
-        assert_int_equal(ui_view(&ui)->id, tabs[i].view);
+        assert_ptr_equal(ui_view(&ui)->ops, tabs[i].view);
     }
 }
 
@@ -88,12 +101,12 @@ static void test_a_click_selects_and_a_second_one_opens(void **state)
     click("workers");
     assert_string_equal(table_selected(&ui_view(&ui)->table)->id.name, "workers");
     click("workers");
-    assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_group);
     /* The second half of a double click must not open a row of the new view. */
     ui.now_ms += 100;
     ui_mouse(&ui, screen, find("\norders"));
     ui_mouse(&ui, screen, find("orders  "));
-    assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_group);
 }
 
 static void test_a_click_on_an_outdated_frame_is_ignored(void **state)

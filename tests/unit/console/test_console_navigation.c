@@ -10,7 +10,9 @@
 #include "console/core/model/derive.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/views/view.h"
+#include "console/features/overview/screens.h"
 #include "console/features/partitions/replicas.h"
+#include "console/features/partitions/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -43,21 +45,25 @@ static void assert_line(const char *pattern)
 static void test_tab_bar_reaches_every_screen(void **state)
 {
     (void)state;
-    bool visited[VIEW_COUNT] = {0};
+    char visited[TEXT_MAX] = " ";
     ui_show(&ui, model);
     assert_line("^ 1 Overview  +2 Brokers  +3 Topics  +4 Partitions  +5 Groups");
     assert_line(" 6 Leaders  +7 Events  +8 Clients  +9 Cluster  +0 Security");
     do {
-        visited[ui_view(&ui)->id] = true;
+        text_add(visited, "%s ", ui_view(&ui)->ops->name);
         keys("\t");
-    } while (ui_view(&ui)->id != VIEW_OVERVIEW);
-    for (int id = 0; id < VIEW_NAMED_COUNT; id++) {
-        assert_int_equal(visited[id], id != VIEW_CONNECTORS); /* It has no Connect cluster. */
+    } while (ui_view(&ui)->ops != &view_overview);
+    FOR_EACH_VIEW(ops)
+    {
+        bool is_visited = strstr(visited, TEXT_FORMAT(" %s ", ops->name)) != NULL;
+        if (ops->is_kept || command_list_contains("self-healing backups changes", ops->name)) {
+            /* The fixture has no Connect cluster. */
+            assert_int_equal(is_visited, !str_equal(ops->name, "connectors"));
+        }
     }
-    assert_true(visited[VIEW_HEALING] && visited[VIEW_BACKUPS] && visited[VIEW_CHANGES]);
     keys("9\t\t");
     press(KEY_CODE_BACKTAB);
-    assert_int_equal(ui_view(&ui)->id, VIEW_REASSIGNMENTS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_reassignments);
     assert_line("Quorum \\[Moves\\] Healing");
 }
 
@@ -182,7 +188,7 @@ static void test_leader_picker_keeps_its_partition(void **state)
     show(m);
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
-    assert_false(ui.picker.open);
+    assert_false(ui.picker != NULL);
 }
 
 static void test_topics_show_consumer_lag(void **state)

@@ -14,6 +14,9 @@
 #include "console/core/snapshot/timeline.h"
 #include "console/core/text/causes.h"
 #include "console/core/views/short_names.h"
+#include "console/features/overview/overview_internal.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/records/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -120,7 +123,7 @@ static void test_only_a_hot_partition_has_a_line(void **state)
     assert_true(shows("orders-1 is hot: 90% of its topic"));
     assert_true(shows("from crawler"));
     keys("\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_partition);
     assert_string_equal(ui_view(&ui)->scope.topic, "orders");
     assert_int_equal(ui_view(&ui)->scope.partition, 1);
     m = model_copy(ui.model);
@@ -136,7 +139,7 @@ static void test_the_remedy_key_shows_the_records_of_a_stuck_group(UNUSED void *
     keys("/service-3\n");
     assert_true(shows("* records"));
     keys("*");
-    assert_int_equal(ui_view(&ui)->id, VIEW_MESSAGES);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_messages);
     keys("1/controller\nG*");
     assert_true(shows("the row is not a problem"));
 }
@@ -220,7 +223,7 @@ static void test_the_chart_shows_the_latency_of_an_hour_ago(UNUSED void **state)
     keys(">");
     assert_true(shows("press <"));
     keys("\033\033"); /* The first clears the filter. */
-    assert_false(ui_view(&ui)->overview.is_enlarged);
+    assert_false(overview_state(ui_view(&ui))->is_enlarged);
 }
 
 static void test_problems_do_not_displace_a_chosen_chart(UNUSED void **state)
@@ -290,7 +293,7 @@ static void test_recent_events_fold_repetitions(UNUSED void **state)
     show(m);
     keys("/quorum\n");
     assert_true(shows("+39 similar") && shows("leader 1 -> 2") && !shows("PreparingRebalance"));
-    ui_view(&ui)->overview.from_ms = FIXTURE_NOW_MS - 2 * MINUTE_MS;
+    ui_view(&ui)->scope.events.from_ms = FIXTURE_NOW_MS - 2 * MINUTE_MS;
     view_reload(ui_view(&ui));
     assert_false(shows("leader 1 -> 2"));
 }
@@ -379,7 +382,7 @@ static void test_flows_show_the_busiest_writer_and_the_furthest_reader(UNUSED vo
     assert_true(shows("late") && shows("~60m") && shows("of 40 active topics"));
     assert_false(shows("events-01"));
     keys("g\n");
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_partition);
     assert_string_equal(ui_view(&ui)->scope.topic, "events-39");
     keys("\033");
     for (int i = FLOW_TOPICS - 2; i > 10; i--) {

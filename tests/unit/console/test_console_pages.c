@@ -11,6 +11,9 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
+#include "console/core/ui/page.h"
+#include "console/features/overview/screens.h"
+#include "console/features/settings/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/screen_fixture.h"
 
@@ -40,7 +43,7 @@ static void walk(const char *labels)
 static void test_the_interface_is_smaller_than_in_0_11(UNUSED void **state)
 {
     enum { MAX_VIEWS = 45, FORMER_TABS = 18, MAX_LETTERS = 25 };
-    bool has_tab[VIEW_COUNT] = {false};
+    bool has_tab[PAGE_MAX_TABS] = {false};
     int letters = 0;
     ui_show(&ui, model);
     keys(":connectors\n");
@@ -57,10 +60,16 @@ static void test_the_interface_is_smaller_than_in_0_11(UNUSED void **state)
         letters += isalpha(key) && keys_lookup(key) != INPUT_NONE;
     }
     bool has_all_tabs = screen_columns(screen) >= 80;
-    assert_true(has_tab[VIEW_OVERVIEW] == has_all_tabs && has_tab[VIEW_CONNECTORS]);
-    assert_in_range(ARRAY_SUM(int, has, has_tab, VIEW_COUNT, *has), has_all_tabs ? 11 : 5,
+    assert_true(has_tab[0] == has_all_tabs && has_tab[10] &&
+                str_equal(page_tab_at(10)->label, "Connect"));
+    assert_in_range(ARRAY_SUM(int, has, has_tab, PAGE_MAX_TABS, *has), has_all_tabs ? 11 : 5,
                     FORMER_TABS - 1);
-    assert_in_range(VIEW_COUNT, 1, MAX_VIEWS);
+    int view_count = 0;
+    FOR_EACH_VIEW(ops)
+    {
+        view_count++;
+    }
+    assert_in_range(view_count, 1, MAX_VIEWS);
     assert_in_range(letters, 1, MAX_LETTERS);
 }
 
@@ -197,7 +206,7 @@ static void test_settings_that_cannot_arrive_are_not_awaited(UNUSED void **state
 {
     struct model *draft = model_copy(model);
     draft->is_recorded = true;
-    struct view *v = view_new(&VIEW_TARGET(VIEW_CONFIGS, .topic = "deleted"));
+    struct view *v = view_new(&VIEW_TARGET(&view_configs, .topic = "deleted"));
     view_show(v, model);
     assert_int_equal(view_head_of(v).count, 0);
     show(draft);

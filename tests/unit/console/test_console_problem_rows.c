@@ -24,7 +24,11 @@
 #include "console/core/text/causes.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/facts.h"
+#include "console/features/brokers/screens.h"
+#include "console/features/groups/screens.h"
 #include "console/features/mirror/facts.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
 
 enum { NOW_MS = 100000000, BROKERS = 3 };
@@ -323,19 +327,19 @@ static bool raise_by_report(struct model *m, enum model_reason_id id)
     return node_condition_find(m->reports->key) != NULL;
 }
 
-static bool is_named(const char *text, enum view_id view, const struct row *row)
+static bool is_named(const char *text, const struct view_ops *view, const struct row *row)
 {
     static const char *const nouns[] = {"broker", "node", "voter", "follower", "leader"};
     int number = (int)row->id.number;
-    if (view == VIEW_BROKERS) {
+    if (view == &view_brokers) {
         return ARRAY_ANY(noun, nouns, ARRAY_LENGTH(nouns),
                          strstr(text, TEXT_FORMAT("%s %d", *noun, number)) != NULL);
     }
-    if (view == VIEW_LINKS) {
+    if (view == &view_links) {
         return strstr(text, "cannot reach") != NULL || strstr(text, "the link from") != NULL;
     }
-    return strstr(text, view == VIEW_PARTITIONS ? TEXT_FORMAT("%s-%d", row->id.name, number)
-                                                : row->id.name) != NULL;
+    return strstr(text, view == &view_partitions ? TEXT_FORMAT("%s-%d", row->id.name, number)
+                                                 : row->id.name) != NULL;
 }
 
 struct row_counts {
@@ -346,8 +350,8 @@ struct row_counts {
 /* The texts of the health lines decide which rows must be shown. */
 static struct row_counts check_problem_rows(struct model *m)
 {
-    static const enum view_id views[] = {VIEW_BROKERS, VIEW_TOPICS, VIEW_PARTITIONS, VIEW_GROUPS,
-                                         VIEW_LINKS};
+    static const struct view_ops *const views[] = {&view_brokers, &view_topics, &view_partitions,
+                                                   &view_groups, &view_links};
     struct model_cause causes[MODEL_MAX_CAUSES];
     struct row_counts counts = {0};
     model_freeze(m);

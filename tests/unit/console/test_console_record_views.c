@@ -8,6 +8,9 @@
 #include <cmocka.h>
 
 #include "console/core/term/screen.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/records/screens.h"
+#include "console/features/records/screens/record_view.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -19,7 +22,7 @@ static void read_messages(void)
     static const uint8_t value[] = "{\"order\":1,\"items\":[{\"sku\":\"a1\"}]}";
     static const uint8_t raw[] = "\x00\x01\xff\033[2J";
     struct view *v = ui_view(&ui);
-    assert_int_equal(v->id, VIEW_MESSAGES);
+    assert_ptr_equal(v->ops, &view_messages);
     const struct message records[] = {{.offset = 97,
                                        .timestamp_ms = FIXTURE_NOW_MS - 2000,
                                        .codec = BATCH_ZSTD,
@@ -35,13 +38,14 @@ static void read_messages(void)
                                        .is_marker = true,
                                        .status = MESSAGE_ABORTED}};
     for (int i = 0; i < 3; i++) {
-        record_list_add(v->records, &records[i]);
+        record_list_add(record_view_list(v), &records[i]);
     }
-    v->records->report = (struct scan_report){.counts = {.bytes = 250, .records = 2, .matches = 2},
-                                              .caught_up = true,
-                                              .partitions = 1,
-                                              .first_offset = 97,
-                                              .offsets_read = 3};
+    record_view_list(v)->report =
+        (struct scan_report){.counts = {.bytes = 250, .records = 2, .matches = 2},
+                             .caught_up = true,
+                             .partitions = 1,
+                             .first_offset = 97,
+                             .offsets_read = 3};
     view_reload(v);
 }
 
@@ -56,10 +60,10 @@ static void test_republish_requires_a_drawn_preview(void **state)
     for (const char *key = "karep\n\ny"; *key != '\0'; key++) {
         ui_key(&ui, *key, screen_rows(screen));
     }
-    assert_null(ui.outgoing);
+    assert_null(record_view_ui(&ui)->outgoing);
     assert_true(shows("The original is aborted"));
     keys("y");
-    assert_int_equal(ui.outgoing->offset, 98);
+    assert_int_equal(record_view_ui(&ui)->outgoing->offset, 98);
 }
 
 static void test_messages(void **state)
@@ -69,9 +73,9 @@ static void test_messages(void **state)
     keys("4g\nt");
     read_messages();
     check("messages");
-    ui_view(&ui)->records->report.offsets_total = 5003;
+    record_view_list(ui_view(&ui))->report.offsets_total = 5003;
     assert_true(shows("at least 5,000 offsets behind"));
-    ui_view(&ui)->records->report.offsets_total = 3;
+    record_view_list(ui_view(&ui))->report.offsets_total = 3;
     keys("g\n");
     check("message");
     /* Switch to JSON format (ff) and go back (-). The list of messages must keep that format. */
@@ -91,17 +95,17 @@ static void test_start_position(void **state)
     keys(":from soon\n");
     assert_true(shows(":from expects earliest, latest"));
     keys("o-20\n");
-    assert_int_equal(v->records->query.from.value, 20);
+    assert_int_equal(record_view_list(v)->query.from.value, 20);
     keys("-:messages orders:2 earliest\n");
     assert_int_equal(ui_view(&ui)->scope.partition, 2);
-    assert_int_equal(ui_view(&ui)->records->query.from.kind, POSITION_EARLIEST);
+    assert_int_equal(record_view_list(ui_view(&ui))->query.from.kind, POSITION_EARLIEST);
     keys("-:quorum\n:messages\n");
     assert_true(shows("usage: topic tail TOPIC[-PARTITION]"));
     keys("f");
     assert_true(shows("f does not apply here; press a"));
     ui_show_recorded(&ui, model, 1, 2);
     keys("4g\nt"); /* Messages cannot be opened during playback. */
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_partition);
     assert_true(shows("recordings do not contain messages"));
 }
 

@@ -50,10 +50,14 @@ static char *render(const struct model *m)
     char *text = NULL;
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
-    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
-        struct view_target all = {.id = (enum view_id)i, .broker = MODEL_NO_BROKER};
+    FOR_EACH_VIEW(ops)
+    {
+        if (!ops->is_kept) {
+            continue;
+        }
+        struct view_target all = {.ops = ops, .broker = MODEL_NO_BROKER};
         struct view *v = view_new(&all);
-        json_print(m, &(struct view_target){.id = (enum view_id)i, .broker = MODEL_NO_BROKER},
+        json_print(m, &(struct view_target){.ops = ops, .broker = MODEL_NO_BROKER},
                    &(struct gaps){0}, to);
         view_show(v, m);
         table_print(&v->table, to);

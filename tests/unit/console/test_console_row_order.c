@@ -7,6 +7,8 @@
 #include "console/core/model/derive.h"
 #include "console/core/model/rate_and_lag_trends.h"
 #include "console/core/snapshot/draft.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -76,7 +78,7 @@ static void test_only_the_screen_ranks_by_severity_traffic_and_name(UNUSED void 
         keys("s-");
         expect_first(ui_view(&ui), "t004 t003");
     }
-    struct view *printed = view_new(&VIEW_TARGET(VIEW_TOPICS));
+    struct view *printed = view_new(&VIEW_TARGET(&view_topics));
     view_show(printed, ui.model);
     expect_first(printed, "t000 t001 t002");
     assert_false(ARRAY_ANY(c, printed->table.columns, printed->table.column_count, c->is_graph));
@@ -103,8 +105,7 @@ static void test_a_pane_keeps_its_order_between_frames(UNUSED void **state)
 {
     for (int i = 0; i < 2; i++) {
         REFRESH(2000 * i, 100 + 20 * i, 110);
-        struct view *pane =
-            view_new_pane(ui_view(&ui), &view_partitions, &VIEW_TARGET(VIEW_PARTITIONS));
+        struct view *pane = view_new_pane(ui_view(&ui), &VIEW_TARGET(&view_partitions));
         expect_first(pane, "t001 t000");
         view_free(pane);
     }

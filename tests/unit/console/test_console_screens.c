@@ -13,6 +13,10 @@
 #include "console/core/snapshot/links.h"
 #include "console/core/term/screen.h"
 #include "console/core/text/causes.h"
+#include "console/features/brokers/screens.h"
+#include "console/features/groups/screens.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
@@ -271,7 +275,7 @@ static void test_playback(void **state)
     assert_int_equal(ui.step, 1);
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     assert_ptr_equal(ui_view(&ui)->model, model);
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_partitions);
     keys("gje");
     assert_true(action_panel_is_open(&ui.panel, &ui.action));
     assert_int_equal(mismatches, 0);
@@ -382,7 +386,7 @@ static void test_filter_and_back(void **state)
     keys("\n");
     assert_string_equal(ui_view(&ui)->scope.topic, "orders");
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
-    assert_int_equal(ui_view(&ui)->id, VIEW_TOPICS);
+    assert_ptr_equal(ui_view(&ui)->ops, &view_topics);
     assert_string_equal(ui_view(&ui)->table.filter, "ORD");
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
     assert_int_equal(ui_view(&ui)->table.shown_count, 3);
@@ -414,10 +418,10 @@ static void test_overview_opens_affected_objects(void **state)
     for (int i = 0; i < count; i++) {
         keys("\n");
         if (causes[i].group != NULL) {
-            assert_int_equal(ui_view(&ui)->id, VIEW_GROUP);
+            assert_ptr_equal(ui_view(&ui)->ops, &view_group);
             assert_string_equal(ui_view(&ui)->scope.group, "workers");
         } else if (causes[i].reason == MODEL_REASON_DISK_FULL) {
-            assert_int_equal(ui_view(&ui)->id, VIEW_LOG_DIRS);
+            assert_ptr_equal(ui_view(&ui)->ops, &view_log_dirs);
         } else {
             assert_int_equal(ui_view(&ui)->scope.reason, causes[i].reason);
             assert_int_equal(ui_view(&ui)->table.row_count, model->counted[causes[i].reason]);

@@ -24,6 +24,8 @@
 #include "console/core/text/causes.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/facts.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/command_fixture.h"
@@ -144,11 +146,11 @@ static const struct model *replay(const struct model *draft)
 }
 
 /* Returns a cell of the view's first row, or "no column". */
-static const char *cell_of(const struct model *draft, enum view_id id, const char *title)
+static const char *cell_of(const struct model *draft, const struct view_ops *ops, const char *title)
 {
     static struct cell cell;
     const struct model *m = replay(draft);
-    struct view *v = view_new(&(struct view_target){.id = id, .broker = MODEL_NO_BROKER});
+    struct view *v = view_new(&(struct view_target){.ops = ops, .broker = MODEL_NO_BROKER});
     view_show(v, m);
     view_reload(v);
     cell_text(&cell, "no column");
@@ -198,20 +200,20 @@ static void test_views_show_remote_sizes_only_with_tiering(void **state)
 {
     (void)state;
     struct model *m = new_cluster();
-    assert_string_equal(cell_of(m, VIEW_PARTITIONS, "local start"), "9000");
+    assert_string_equal(cell_of(m, &view_partitions, "local start"), "9000");
     report(m, -1, false);
-    assert_string_equal(cell_of(m, VIEW_TOPICS, "remote"), "9.7 MiB");
-    assert_string_equal(cell_of(m, VIEW_TOPICS, "copy lag"), "64.0 KiB");
-    assert_string_equal(cell_of(m, VIEW_PARTITIONS, "remote"), "9.7 MiB");
-    assert_string_equal(cell_of(m, VIEW_TOPICS, "state"), "ok");
+    assert_string_equal(cell_of(m, &view_topics, "remote"), "9.7 MiB");
+    assert_string_equal(cell_of(m, &view_topics, "copy lag"), "64.0 KiB");
+    assert_string_equal(cell_of(m, &view_partitions, "remote"), "9.7 MiB");
+    assert_string_equal(cell_of(m, &view_topics, "state"), "ok");
 
     /* A leader that does not report must not inherit its predecessor's sizes. */
     forget_statistics(m, 1, ~0);
     apply_offset(m, TIMESTAMP_EARLIEST_LOCAL, 9000);
     assert_false(model_known(tiering_totals_of(orders(m)->topic).remote_bytes.number));
     apply_health_configs(m, config_response(m, "remote.storage.enable", "false"), NOW_MS);
-    assert_string_equal(cell_of(m, VIEW_TOPICS, "remote"), "no column");
-    assert_string_equal(cell_of(m, VIEW_PARTITIONS, "remote"), "no column");
+    assert_string_equal(cell_of(m, &view_topics, "remote"), "no column");
+    assert_string_equal(cell_of(m, &view_partitions, "remote"), "no column");
     model_unref(m);
 }
 
@@ -253,12 +255,12 @@ static void test_progress_counts_the_bytes_that_are_copied(void **state)
     struct model_replica *added = &orders(m)->replicas[1];
     skip_tiered_segments(m);
     *added = (struct model_replica){.broker = 3, .adding = true, .end_offset = MODEL_UNKNOWN};
-    assert_string_equal(cell_of(m, VIEW_REASSIGNMENTS, "size"), "100.0 KiB");
+    assert_string_equal(cell_of(m, &view_reassignments, "size"), "100.0 KiB");
     /* The leader has copied more segments since the replica began at offset 9,800. */
     added->size_bytes = 50 * KIB;
     added->end_offset = 9850;
     added->sampled_ms = orders(m)->replicas[0].sampled_ms = NOW_MS;
-    assert_string_equal(cell_of(m, VIEW_REASSIGNMENTS, "size"), "200.0 KiB");
+    assert_string_equal(cell_of(m, &view_reassignments, "size"), "200.0 KiB");
     model_unref(m);
 }
 
@@ -338,8 +340,8 @@ static void test_a_lasting_failure_is_one_warning(void **state)
     assert_string_equal(cause_of(m), "broker 1 cannot write to remote storage: no such bucket");
     report(m, 6000, false);
     assert_string_equal(cause_of(m), "tiering of orders-0 is failing: a segment is damaged");
-    assert_string_equal(cell_of(m, VIEW_TOPICS, "state"), "tiering failing (1)");
-    assert_string_equal(cell_of(m, VIEW_PARTITIONS, "state"), "tiering failing");
+    assert_string_equal(cell_of(m, &view_topics, "state"), "tiering failing (1)");
+    assert_string_equal(cell_of(m, &view_partitions, "state"), "tiering failing");
     report(m, -1, false);
     assert_string_equal(cause_of(m), "");
     model_unref(m);

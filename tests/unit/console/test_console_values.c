@@ -8,12 +8,16 @@
 
 #include "console/core/app/output/csv_output.h"
 #include "console/core/app/output/json_output.h"
-#include "console/core/app/output/listing_gaps.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/model/derive.h"
 #include "console/core/recording/codec.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/totals.h"
+#include "console/features/clients/screens.h"
+#include "console/features/groups/screens.h"
+#include "console/features/partitions/screens.h"
+#include "console/features/transactions/screens.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
@@ -52,14 +56,15 @@ static void test_totals_inherit_from_their_parts(void **state)
 }
 
 /* Checks that the view's table, CSV or JSON has each text, after the snapshot was recorded. */
-static void assert_replay_has(const struct model *live, enum view_id id, const char *const *texts)
+static void assert_replay_has(const struct model *live, const struct view_ops *ops,
+                              const char *const *texts)
 {
     const struct model *m = NULL;
     struct bytes encoded = {0};
     recording_encode(live, &encoded);
     assert_int_equal(recording_decode(encoded.data, encoded.size, &m), ERR_NONE);
-    struct view_target target = {.id = id, .group = "workers", .broker = MODEL_NO_BROKER};
-    struct gaps gaps = listing_gaps_find(m, &target, 0);
+    struct view_target target = {.ops = ops, .group = "workers", .broker = MODEL_NO_BROKER};
+    struct gaps gaps = listing_find_gaps(m, &target, 0);
     char *output = NULL;
     size_t size = 0;
     FILE *to = open_memstream(&output, &size);
@@ -104,10 +109,10 @@ static void test_partition_without_a_commit(void **state)
     model_update_lag(m, g);
     model_freeze(m);
     assert_int_equal(model_group_lag(g), MODEL_UNKNOWN);
-    assert_replay_has(m, VIEW_GROUPS,
+    assert_replay_has(m, &view_groups,
                       (const char *[]){" >=0 ", " 500\n", ",lower_bounds.lag", "\"lower_bounds\"",
                                        "\"unread_records\": 500", NULL});
-    assert_replay_has(m, VIEW_GROUP, (const char *[]){" <=500 ", ",500,", NULL});
+    assert_replay_has(m, &view_group, (const char *[]){" <=500 ", ",500,", NULL});
     model_unref(m);
 }
 
@@ -117,7 +122,7 @@ static void test_stale_lower_bound(void **state)
     struct model *m = fixture_draft();
     model_find_group(m, "workers")->offsets_read_ms = m->taken_ms - 12000;
     model_freeze(m);
-    assert_replay_has(m, VIEW_GROUPS,
+    assert_replay_has(m, &view_groups,
                       (const char *[]){"(12s ago)", ",40,", ",stale_ms.lag,", ",12000,",
                                        ",orders-2 has no leader\r", "\"lag\": 12000", NULL});
     model_unref(m);
@@ -131,8 +136,8 @@ static void test_limits_of_the_snapshot_are_gaps(void **state)
     model_find_group(m, "workers")->error = "too large";
     m->transactions.idle_omitted = true;
     model_freeze(m);
-    assert_replay_has(m, VIEW_GROUPS, (const char *[]){"\"incomplete\": \"too large\"", NULL});
-    assert_replay_has(m, VIEW_TRANSACTIONS, (const char *[]){"ids to list\"", NULL});
+    assert_replay_has(m, &view_groups, (const char *[]){"\"incomplete\": \"too large\"", NULL});
+    assert_replay_has(m, &view_transactions, (const char *[]){"ids to list\"", NULL});
     model_unref(m);
 }
 
@@ -149,9 +154,9 @@ static void test_sums_that_lack_a_broker(void **state)
     replicas[1].size_bytes = 100;
     replicas[2].size_bytes = MODEL_UNKNOWN;
     model_freeze(m);
-    assert_replay_has(m, VIEW_CLIENTS,
+    assert_replay_has(m, &view_clients,
                       (const char *[]){">=300 B/s", " >=7 ", "\"lower_bounds\"", NULL});
-    assert_replay_has(m, VIEW_REASSIGNMENTS, (const char *[]){">=100 B", NULL});
+    assert_replay_has(m, &view_reassignments, (const char *[]){">=100 B", NULL});
     model_unref(m);
 }
 

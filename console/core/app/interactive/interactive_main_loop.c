@@ -16,6 +16,7 @@
 #include "console/core/app/interactive/export_table.h"
 #include "console/core/app/interactive/multi_cluster_monitor.h"
 #include "console/core/app/interactive/recording_playback.h"
+#include "console/core/app/interactive/screen_tasks.h"
 #include "console/core/app/poll_priorities.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/change_journal/change_notices.h"
@@ -24,11 +25,10 @@
 #include "console/core/poller/session.h"
 #include "console/core/recording/recording.h"
 #include "console/core/ui/commands.h"
-#include "console/features/groups/commands.h"
-#include "console/features/records/screens/record_editor.h"
-#include "console/features/records/screens/record_session.h"
 
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 20 }; /* A large frame exceeds a terminal's buffer. */
+
+enum { JOB_POLL_MS = 20 };
 
 struct app {
     struct session session;
@@ -41,10 +41,10 @@ struct app {
     struct screen *screen;
     struct ui ui;
     struct executor executor; /* Executes the current action. */
-    struct record_session records;
-    struct record_editor *editor; /* Has the terminal unless it is NULL. */
+    struct task_host tasks;
+    bool is_job_running;          /* ui.job has the terminal. */
     uv_timer_t input_delay;       /* Tells a lone Esc from the start of a sequence. */
-    uv_timer_t editor_poll;
+    uv_timer_t job_poll;
     /* Monitors all configured clusters; NULL until the user first opens the cluster list. */
     struct multi_cluster_monitor *contexts;
     /* Saves poll results to disk for later playback; NULL if that is disabled. */
@@ -85,9 +85,8 @@ static void process_ui_output(struct app *app);
 static void update_poll_scope(struct app *app)
 {
     struct poll_scope scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
-    scope.standard_apis = app->records.target.standard_apis;
+    scope.standard_apis = app->target.standard_apis;
     scope.broken_links &= !scope.standard_apis;
-    scope.services = app->target.settings;
     poll_set_scope(app->session.poll, &scope);
 }
 
@@ -139,14 +138,10 @@ static void process_ui_output(struct app *app)
         schedule_replay(app);
         return;
     }
-    mute_group_run_pending(&app->ui);
     update_poll_scope(app);
     executor_advance(&app->executor);
-    record_session_update(&app->records);
+    screen_tasks_update(&app->tasks);
     update_context_monitor(app);
-    if (ui_view(&app->ui)->ops->source == SOURCE_CHANGES) {
-        view_read_changes(ui_view(&app->ui));
-    }
     poll_set_interval(app->session.poll, app->ui.interval_ms);
     poll_set_paused(app->session.poll, app->ui.paused);
     if (app->ui.refresh) {
@@ -225,15 +220,15 @@ static void on_input_delay(uv_timer_t *timer)
     on_keys(&app->keys, 0, 0);
 }
 
-static void on_editor_poll(uv_timer_t *timer)
+static void on_job_poll(uv_timer_t *timer)
 {
     struct app *app = timer->data;
     app->ui.now_ms = clock_ms();
-    if (app->shutting_down || !record_editor_poll(app->editor)) {
+    if (app->shutting_down || !app->ui.job->poll(app->ui.job, &app->tasks)) {
         return;
     }
-    RELEASE_AND_NULL(record_editor_free, app->editor);
-    MEM_FREE_AND_NULL(app->ui.editing);
+    RELEASE_AND_NULL(app->ui.job->free, app->ui.job);
+    app->is_job_running = false;
     uv_timer_stop(timer);
     uv_poll_start(&app->keys, UV_READABLE | UV_DISCONNECT, on_keys);
     screen_resume(app->screen);
@@ -242,12 +237,12 @@ static void on_editor_poll(uv_timer_t *timer)
     process_ui_output(app);
 }
 
-static void open_editor(struct app *app)
+static void start_job(struct app *app)
 {
     uv_poll_stop(&app->keys);
     screen_suspend(app->screen);
-    app->editor = record_editor_new(&app->records);
-    uv_timer_start(&app->editor_poll, on_editor_poll, 0, RECORD_EDITOR_POLL_MS);
+    app->is_job_running = true;
+    uv_timer_start(&app->job_poll, on_job_poll, 0, JOB_POLL_MS);
 }
 
 static void on_keys(uv_poll_t *handle, int status, int events)
@@ -258,7 +253,7 @@ static void on_keys(uv_poll_t *handle, int status, int events)
         return;
     }
     uv_timer_stop(&app->input_delay);
-    while (app->ui.editing == NULL) { /* Later keys are meant for the editor. */
+    while (app->ui.job == NULL) { /* Later keys are meant for the job's program. */
         int key = 0;
         struct mouse_event mouse;
         enum screen_input got = screen_next_input(app->screen, &key, &mouse);
@@ -284,8 +279,8 @@ static void on_keys(uv_poll_t *handle, int status, int events)
         }
     }
     process_ui_output(app);
-    if (app->ui.editing != NULL && !app->shutting_down) {
-        open_editor(app);
+    if (app->ui.job != NULL && !app->shutting_down) {
+        start_job(app);
     }
 }
 
@@ -312,12 +307,12 @@ static void suspend(struct app *app)
 static void on_signal(void *ctx, int number)
 {
     struct app *app = ctx;
-    /* The terminal's signals also reach the editor, which handles them. */
-    if (app->editor != NULL && number != SIGHUP && number != SIGTERM) {
+    /* The terminal's signals also reach the job's program, which handles them. */
+    if (app->is_job_running && number != SIGHUP && number != SIGTERM) {
         if (number == SIGTSTP) {
             stop_process(app);
         } else if (number == SIGINT) {
-            record_editor_interrupt(app->editor);
+            app->ui.job->interrupt(app->ui.job);
         }
         return;
     }
@@ -390,7 +385,7 @@ static bool is_idle(const struct app *app)
 {
     enum action_state state = app->ui.action.state;
     return app->session.poll == NULL ||
-           (poll_is_idle(app->session.poll) && record_session_is_idle(&app->records) &&
+           (poll_is_idle(app->session.poll) && screen_tasks_are_idle(&app->tasks) &&
             (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
@@ -411,7 +406,7 @@ static void read_driver_input(struct app *app)
 static void on_prepare(uv_prepare_t *handle)
 {
     struct app *app = handle->data;
-    if (!app->dirty || app->shutting_down || app->editor != NULL || app->first_frame_ms != 0) {
+    if (!app->dirty || app->shutting_down || app->is_job_running || app->first_frame_ms != 0) {
         return;
     }
     if (screen_has_pending_output(app->screen)) {
@@ -448,9 +443,9 @@ static void start_handles(struct app *app)
     if (app->driver->next_input != NULL) {
         return;
     }
-    app->ui.has_editor = record_editor_command() != NULL;
-    uv_timer_init(&app->session.loop, &app->editor_poll);
-    app->editor_poll.data = app;
+    app->ui.has_terminal = true;
+    uv_timer_init(&app->session.loop, &app->job_poll);
+    app->job_poll.data = app;
     uv_timer_init(&app->session.loop, &app->input_delay);
     app->input_delay.data = app;
     uv_poll_init(&app->session.loop, &app->keys, screen_fd(app->screen));
@@ -488,13 +483,10 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
                       on_action_response, app);
         app->executor.host =
             (struct action_host){&app->session.loop, &o->target, o->target.read_only, 0};
-        app->records =
-            (struct record_session){.ui = &app->ui,
-                                    .target = o->target,
-                                    .timeout_ms = timeout_ms > 0 ? timeout_ms : o->timeout_ms,
-                                    .changed = on_read,
-                                    .ctx = app};
-        record_session_start(&app->records, &app->session.loop);
+        app->tasks = (struct task_host){&app->ui,   &app->session.loop,
+                                        &o->target, timeout_ms > 0 ? timeout_ms : o->timeout_ms,
+                                        on_read,    .ctx = app};
+        screen_tasks_start(&app->tasks);
         if (app->playback.folder != NULL && !o->no_recording) {
             app->recorder = recorder_new(app->playback.folder, console_options_of(o)->redacts);
         }
@@ -507,7 +499,7 @@ static void close_cluster(struct app *app)
     recorder_free(app->recorder);
     if (app->session.poll != NULL) {
         executor_free(&app->executor);
-        record_session_stop(&app->records);
+        screen_tasks_stop(&app->tasks);
         change_notices_free(&app->notices);
         change_journal_free(app->journal);
     }
@@ -532,7 +524,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     apply_restrictions(app, NULL);
     app->ui.display = console_options_of(o)->display;
     app->ui.target = &o->target;
-    ui_view(&app->ui)->overview.from_ms = app->from_ms;
+    ui_view(&app->ui)->scope.events.from_ms = app->from_ms;
     app->ui.command_config = o->target.command_config;
     if (o->replay != NULL &&
         playback_replay(&app->playback, o->replay, &app->ui, &text) != ERR_NONE) {
@@ -553,9 +545,10 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     ASSERT(app->shutting_down);
     snprintf(next, APP_NEXT_BYTES, "%s", app->ui.switch_to);
     console_options_of(o)->display = app->ui.display;
-    record_editor_free(app->editor);
+    if (app->ui.job != NULL) {
+        RELEASE_AND_NULL(app->ui.job->free, app->ui.job);
+    }
     screen_close(app->screen);
-    ui_free(&app->ui);
     if (text.text[0] != '\0') {
         PRINT_ERROR("%s", text.text);
     }
@@ -613,9 +606,11 @@ int app_run_with_driver(struct options *o, const struct app_driver *driver,
         driver->stop();
     }
     close_cluster(&app);
+    ui_free(&app.ui);
     multi_cluster_monitor_stop(app.contexts);
     playback_free(&app.playback);
     session_close(&app.session);
+    screen_tasks_free(&app.tasks);
     multi_cluster_monitor_free(app.contexts);
     return app.status;
 }

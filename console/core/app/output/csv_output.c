@@ -4,36 +4,12 @@
 #include "console/base/csv_field.h"
 #include "console/base/json_strings.h"
 #include "console/core/app/output/json_output.h"
-#include "console/core/change_journal/change_list.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/term/column.h"
-#include "console/core/text/summary_fields.h"
-#include "console/features/connect/facts.h"
-
-/* Where the JSON of a view that has no `fields` keeps the rows. */
-static const struct source {
-    const struct field_table *fields; /* NULL if only the rows tell the columns. */
-    const char *lists[2]; /* Keys in the document or its only element. Default: the document. */
-} sources[VIEW_COUNT] = {
-    [VIEW_OVERVIEW] = {.fields = &cluster_fields},
-    [VIEW_QUORUM] = {&voter_fields, {"voters", "observers"}},
-    [VIEW_HEALING] = {&goal_fields, {"goals"}},
-    [VIEW_CONFIGS] = {.fields = &setting_fields},
-    [VIEW_CLIENTS] = {&client_fields, {"clients"}},
-    [VIEW_CLIENT] = {&client_fields, {"clients"}},
-    [VIEW_PARTITION] = {&client_fields, {"clients"}},
-    [VIEW_GROUP] = {&offset_fields, {"offsets"}},
-    [VIEW_GROUP_MEMBERS] = {&member_fields, {"members"}},
-    [VIEW_GROUP_TASKS] = {&task_fields, {"tasks"}},
-    [VIEW_GROUP_TOPOLOGY] = {&subtopology_fields, {"subtopologies"}},
-    [VIEW_TRANSACTION] = {&transaction_partition_fields, {"partitions"}},
-    [VIEW_CONNECTOR] = {.fields = &connector_fields},
-    [VIEW_WHAT_IF] = {NULL, {"partitions"}},
-    [VIEW_CHANGE] = {NULL, {"changes", "left_out"}},
-};
 
 json_t *json_of_view(const struct view *v)
 {
-    const char *const *lists = sources[v->id].lists;
+    const char *const *lists = listing_of(v->ops)->csv_lists;
     json_t *rows = json_array();
     if (v->table.fields != NULL || v->table.exports_columns) {
         for (size_t i = 0; i < v->table.shown_count; i++) {
@@ -47,10 +23,7 @@ json_t *json_of_view(const struct view *v)
         }
         return rows;
     }
-    json_auto_t *document = v->ops->source == SOURCE_CONTEXTS ? json_of_contexts(v->contexts)
-                            : v->changes != NULL
-                                ? change_list_json(v->changes, v->ops->object == OBJECT_CHANGE)
-                                : json_document(v->model, &v->scope);
+    json_auto_t *document = json_of_whole_view(v);
     json_t *object = json_is_array(document) ? json_array_get(document, 0) : document;
     if (lists[0] == NULL) {
         (json_is_array(document) ? json_array_extend : json_array_append)(rows, document);
@@ -170,7 +143,7 @@ void csv_print(const struct view *v, const struct gaps *gaps, FILE *to)
 {
     const struct field_table *t =
         v->table.fields != NULL ? v->table.fields : view_target_section(&v->scope).fields;
-    t = t != NULL ? t : sources[v->id].fields;
+    t = t != NULL ? t : listing_of(v->ops)->csv_fields;
     bool is_incomplete = gaps->counts[GAP_INCOMPLETE] > 0;
     json_auto_t *rows = json_of_view(v);
     json_auto_t *columns = json_object();

@@ -3,20 +3,15 @@
 #include <jansson.h>
 
 #include "console/base/json_strings.h"
+#include "console/core/app/output/listing.h"
 #include "console/core/change_journal/change_file.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/broker_load.h"
 #include "console/core/engine/copy_progress.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/undo.h"
-#include "console/core/snapshot/groups/client_groups.h"
-#include "console/core/snapshot/healing.h"
-#include "console/core/snapshot/transactions.h"
 #include "console/core/term/filter.h"
 #include "console/core/text/summary_fields.h"
-#include "console/features/connect/facts.h"
-#include "console/features/security/security.h"
-#include "console/features/what_if/commands.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)
 {
@@ -135,138 +130,66 @@ json_t *json_of_struct(const struct field_table *t, const struct model *m, const
     return encode_struct(t, NULL, &(struct field_source){m, parent, item, &arena});
 }
 
-static json_t *configs_of(const struct model *m, const struct view_target *target)
+json_t *json_of_rows(const struct model *m, struct view_target to)
 {
-    json_t *list = json_array();
-    FOR_EACH(all, m->settings, m->settings_count) {
-        bool other = (all->group != NULL) != (target->group != NULL) ||
-                             all->loggers != (target->section == &section_loggers)
-                         ? true
-                     : target->group != NULL ? strcmp(all->group, target->group) != 0
-                     : target->topic != NULL
-                         ? all->topic == NULL || strcmp(all->topic, target->topic) != 0
-                         : target->broker != MODEL_NO_BROKER && all->broker != target->broker;
-        for (int j = 0; j < all->count && !other; j++) {
-            json_array_append_new(list, json_of_struct(&setting_fields, m, all, &all->settings[j]));
-        }
-    }
-    return list;
-}
-
-static json_t *client_list_of(const struct model *m, const struct view_target *target)
-{
-    LOCAL_ARENA(arena);
-    char gap[TEXT_MAX] = "";
-    const struct model_clients *all = clients_or_members(&arena, m);
-    json_t *list = json_array();
-    FOR_EACH(c, all->items, all->count) {
-        if ((target->client == NULL || strcmp(target->client, c->key) == 0) &&
-            (target->topic == NULL ||
-             client_find_partition(c, target->topic, target->partition) != NULL)) {
-            json_array_append_new(list, json_of_struct(&client_fields, m, all, c));
-        }
-    }
-    return json_pack("{so so so}", "clients", list, "omitted_per_second",
-                     json_of_struct(&rate_fields, m, all, &all->omitted), "incomplete",
-                     json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
-}
-
-static json_t *explanation_of(const struct view *v, json_t *acls)
-{
-    const struct acl_explanation *x = security_view_explanation(v);
-    json_t *caveats = JSON_ARRAY_OF(item, x->caveats, x->caveat_count, json_string(*item));
-    return json_pack("{ss? so? sb sb so so so}", "outcome", x->outcome, "rule",
-                     x->rule == NULL ? NULL : json_of_struct(&rule_fields, v->model, NULL, x->rule),
-                     "depends_on_host", x->depends_on_host, "depends_on_groups",
-                     x->depends_on_groups, "reason", json_text_encode(x->reason), "caveats",
-                     caveats, "acls", acls);
-}
-
-/* The view of one group or transaction selects its row of their list. Unlike a screen, most JSON is
- * not narrowed to a broker or to a health condition. */
-static struct view_target widen_target(struct view_target to)
-{
-    const struct view_ops *ops = view_ops_of(to.id);
-    to.id = ops->object == OBJECT_GROUP         ? VIEW_GROUPS
-            : ops->object == OBJECT_TRANSACTION ? VIEW_TRANSACTIONS
-                                                : to.id;
-    to.broker =
-        to.is_leader_only || ops->object == OBJECT_DIRECTORY || ops->source == SOURCE_HISTORY
-            ? to.broker
-            : MODEL_NO_BROKER;
+    bool keeps_broker = to.is_leader_only || to.ops->object == &object_directory ||
+                        to.ops->source == SOURCE_HISTORY;
+    to.broker = keeps_broker ? to.broker : MODEL_NO_BROKER;
     to.events.rows = EVENT_ROWS_EVENTS;
     to.reason = MODEL_REASON_NONE;
-    return to;
-}
-
-static json_t *rows_of(const struct model *m, struct view_target to)
-{
-    to = widen_target(to);
-    const void *transaction = to.transaction == NULL ? NULL : transaction_find(m, to.transaction);
     json_t *list = json_array();
     struct view *v = view_new(&to);
     view_show(v, m);
     ASSERT(v->table.fields != NULL || v->table.exports_columns);
     FOR_EACH(row, v->table.rows, v->table.row_count) {
-        if ((v->ops->rows != OBJECT_GROUP || to.group == NULL ||
-             strcmp(to.group, row->id.name) == 0) &&
-            (to.transaction == NULL || row->item == transaction)) {
-            json_array_append_new(list,
-                                  v->table.fields == NULL
-                                      ? json_of_columns(&v->table, row)
-                                      : json_of_struct(v->table.fields, m, row->owner, row->item));
-        }
+        json_array_append_new(list,
+                              v->table.fields == NULL
+                                  ? json_of_columns(&v->table, row)
+                                  : json_of_struct(v->table.fields, m, row->owner, row->item));
     }
-    if (v->ops->rows == OBJECT_PARTITION && to.topic != NULL && connect_is_polled(m)) {
-        json_auto_t *users = json_object();
-        FOR_EACH_CONNECTOR(c, m) {
-            if (connector_uses_topic(c, to.topic)) {
-                json_object_set_new(users, c->id, json_string(c->type));
-            }
-        }
-        JSON_FOR_EACH(row, list) {
-            json_object_set(row, "connectors",
-                            m->parts[MODEL_CONNECT].error == NULL ? users : json_null());
-        }
+    FOR_EACH_EXTENSION(x, v->ops, extend_json)
+    {
+        (*x)->extend_json(v, list);
     }
-    json_t *document = security_view_explanation(v) != NULL ? explanation_of(v, list) : list;
     view_free(v);
-    return document;
+    return list;
 }
 
-static json_t *flow_of(const struct model *m, const struct view_target *target)
+static json_t *contexts_of(const struct view_contexts *c)
 {
-    json_t *document = client_list_of(m, target);
-    change_file_set(document, "groups",
-                    rows_of(m, VIEW_TARGET(VIEW_GROUPS, .topic = target->topic)));
-    return document;
+    json_t *list = json_array();
+    FOR_EACH(x, c->items, c->count) {
+        bool has_data = model_known(x->age_ms);
+        json_t *o = json_object();
+        change_file_set(o, "context", json_text_encode(x->name));
+        change_file_set(o, "verdict",
+                        has_data ? json_text_encode(model_health_name(x->health)) : json_null());
+        change_file_set(o, "reachable", json_boolean(!x->unreachable));
+        change_file_set(o, "problem", json_text_encode(x->problem));
+        change_file_set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
+json_t *json_of_whole_view(const struct view *v)
+{
+    const struct listing *listing = listing_of(v->ops);
+    if (v->ops->source == SOURCE_CONTEXTS) {
+        return contexts_of(v->contexts);
+    }
+    bool has_own_rows = v->scope.section != NULL && v->scope.section->fields != NULL;
+    return listing->json != NULL && !has_own_rows ? listing->json(v)
+                                                  : json_of_rows(v->model, v->scope);
 }
 
 json_t *json_document(const struct model *m, const struct view_target *target)
 {
-    const struct view_ops *ops = view_ops_of(target->id);
-    if (view_target_section(target).fields != NULL) {
-        return rows_of(m, *target);
-    }
-    switch (ops->rows != OBJECT_NONE ? ops->rows : ops->object) {
-    case OBJECT_CLUSTER:
-        return json_of_struct(&cluster_fields, m, NULL, m);
-    case OBJECT_QUORUM_NODE:
-        return json_of_struct(&quorum_fields, m, m, &m->quorum);
-    case OBJECT_GOAL:
-        return json_of_struct(&healing_fields, m, m,
-                              m->parts[MODEL_HEALING].is_unsupported ? model_healing_of(m)
-                                                                     : m->healing);
-    case OBJECT_SETTING:
-        return configs_of(m, target);
-    case OBJECT_CLIENT:
-        return ops->object == OBJECT_PARTITION ? flow_of(m, target) : client_list_of(m, target);
-    case OBJECT_CONNECTOR:
-        return json_of_struct(&connector_fields, m, m, connector_find(m, target->connector));
-    default:
-        return target->rack != NULL || target->nodes != NULL ? what_if_json(m, target)
-                                                             : rows_of(m, *target);
-    }
+    struct view *v = view_new(target);
+    v->model = model_ref(m);
+    json_t *document = json_of_whole_view(v);
+    view_free(v);
+    return document;
 }
 
 void json_add_gaps(json_t *object, const struct gaps *gaps)
@@ -302,23 +225,6 @@ void json_print_listing(json_t *document, const struct field_table *fields, cons
         json_add_gaps(json_array_get(document, i), gaps);
     }
     json_text_print_new(document, to);
-}
-
-json_t *json_of_contexts(const struct view_contexts *c)
-{
-    json_t *list = json_array();
-    FOR_EACH(x, c->items, c->count) {
-        bool has_data = model_known(x->age_ms);
-        json_t *o = json_object();
-        change_file_set(o, "context", json_text_encode(x->name));
-        change_file_set(o, "verdict",
-                        has_data ? json_text_encode(model_health_name(x->health)) : json_null());
-        change_file_set(o, "reachable", json_boolean(!x->unreachable));
-        change_file_set(o, "problem", json_text_encode(x->problem));
-        change_file_set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
-        json_array_append_new(list, o);
-    }
-    return list;
 }
 
 void json_print_check(const struct model *m, enum model_health health, const char *summary,

@@ -8,13 +8,17 @@
 
 struct json_t;
 
-/* Builds the JSON document for a cluster-wide view or VIEW_GROUP, restricted to the target's topic,
- * group or broker. The caller releases it with json_decref. */
+/* Builds the JSON document of a view, restricted to the target's topic, group or broker. The caller
+ * releases it with json_decref. */
 struct json_t *json_document(const struct model *m, const struct view_target *target);
-/* Likewise, for one struct of a snapshot and for the list of clusters. */
+/* Likewise, for an open view, whatever its filter. */
+struct json_t *json_of_whole_view(const struct view *v);
+/* Likewise, for the array of a view's rows. Unlike a screen, it is not narrowed to a health
+ * condition, and usually not to a broker. */
+struct json_t *json_of_rows(const struct model *m, struct view_target to);
+/* Likewise, for one struct of a snapshot. */
 struct json_t *json_of_struct(const struct field_table *t, const struct model *m,
                               const void *parent, const void *item);
-struct json_t *json_of_contexts(const struct view_contexts *c);
 /* Returns an object with the table's columns for `row`, or with nulls if that is NULL. */
 struct json_t *json_of_columns(const struct table *t, const struct row *row);
 /* Adds `incomplete` and `not_checked` to an object, if they apply. */

@@ -10,7 +10,8 @@ bool list_options_print(const struct options *o, struct table *t)
     table_end(t);
     bool is_valid = list_options_apply(o, t);
     t->exports_columns |= t->fields == NULL;
-    struct view view = {.ops = &(struct view_ops){.fields = t->fields}, .table = *t};
+    const struct view_ops ops = {.fields = t->fields};
+    struct view view = {.ops = &ops, .scope.ops = &ops, .table = *t};
     if (is_valid && o->format == FORMAT_JSON) {
         json_text_print_new(json_of_view(&view), stdout);
     } else if (is_valid && o->format == FORMAT_CSV) {

@@ -2,6 +2,7 @@
 #include "console/core/app/output/print_action.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/features/records/commands.h"
+#include "console/features/records/screens/record_view.h"
 
 static void add_position(struct bytes *out, const char *option, struct position p)
 {
@@ -41,7 +42,7 @@ static void add_conditions(struct bytes *out, const struct query *q)
 
 void copy_advice_show(struct ui *ui, const struct command_call *call)
 {
-    struct record_list *list = ui_view(ui)->records;
+    struct record_list *list = record_view_list(ui_view(ui));
     if (call->count < 2) {
         UI_WARN(ui, "usage: topic copy TOPIC DESTINATION; add the topic that receives the records");
         return;

@@ -3,8 +3,9 @@
 #pragma once
 
 #include "common/wire/batch.h"
+#include "console/base/sentinels.h"
 
-enum { ANY_PARTITION = -1, MESSAGE_GUID_BYTES = 37 };
+enum { MESSAGE_GUID_BYTES = 37 };
 
 enum message_part { MESSAGE_KEY, MESSAGE_VALUE, MESSAGE_PART_COUNT };
 

@@ -7,6 +7,8 @@
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
 #include "console/features/records/scan/partitioner.h"
+#include "console/features/records/screens.h"
+#include "console/features/records/screens/record_commands.h"
 
 enum { MAX_LINES = 4000, BYTES_PER_LINE = 64 };
 
@@ -107,13 +109,14 @@ static const struct column columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = line_
 
 static void load(struct view *v)
 {
+    const struct record_view *r = v->state;
     struct message_lines lines = {.limit = MAX_LINES};
     add_text(&lines, STYLE_NORMAL, false,
-             v->schema.text.size > 0 ? (char *)v->schema.text.data : "");
-    if (v->scope.shows_schemas && v->schema.next_part < MESSAGE_PART_COUNT) {
+             r->schema.text.size > 0 ? (char *)r->schema.text.data : "");
+    if (r->schema.is_shown && r->schema.next_part < MESSAGE_PART_COUNT) {
         add_text(&lines, STYLE_DIM, false, "Reading the schema...");
     }
-    message_lines_add(&lines, v->message, v->format);
+    message_lines_add(&lines, r->message, r->format);
     v->extra = lines.items;
     for (size_t i = 0; i < lines.count; i++) {
         table_add(&v->table, (struct row){{"", (int64_t)i}, &lines.items[i], v});
@@ -122,21 +125,23 @@ static void load(struct view *v)
 
 static void record_head(const struct view *v, struct view_head *h)
 {
-    enum style style = message_is_dirty(v->message) ? STYLE_WARNING : STYLE_NORMAL;
-    message_describe(v->message, view_head_line(h, style));
+    const struct record_view *r = v->state;
+    enum style style = message_is_dirty(r->message) ? STYLE_WARNING : STYLE_NORMAL;
+    message_describe(r->message, view_head_line(h, style));
 }
 
 static void draft_head(const struct view *v, struct view_head *h)
 {
-    const struct message *m = v->message;
+    const struct record_view *r = v->state;
+    const struct message *m = r->message;
     view_head_text(h, STYLE_WARNING,
                    "Produce this record? It cannot be undone.  y: produce  Esc: cancel");
     if (m->partition != ANY_PARTITION) {
         HEAD_LINE(h, STYLE_NORMAL, "to %s-%d", v->scope.topic, (int)m->partition);
-    } else if (v->partitioner != NULL) {
-        bool is_guess = v->partitioner->verdict != PARTITIONER_DECIDED;
+    } else if (r->partitioner != NULL) {
+        bool is_guess = r->partitioner->verdict != PARTITIONER_DECIDED;
         HEAD_LINE(h, is_guess ? STYLE_WARNING : STYLE_NORMAL, "to %s, by the key's %s hash%s",
-                  v->scope.topic, partitioner_name(v->partitioner->partitioner),
+                  v->scope.topic, partitioner_name(r->partitioner->partitioner),
                   is_guess ? "; its producers may use another" : "");
     } else {
         HEAD_LINE(h, STYLE_NORMAL, "to %s, in %s", v->scope.topic,
@@ -150,17 +155,25 @@ static void draft_head(const struct view *v, struct view_head *h)
     }
 }
 
-static void add_head(const struct view *v, struct view_head *h)
+static void create(struct view *v, const void *message)
 {
-    (v->scope.is_draft ? draft_head : record_head)(v, h);
+    ((struct record_view *)v->state)->message = message_copy(message);
 }
 
-const struct view_ops view_message = {
-    .name = "message",
-    .object = OBJECT_RECORD,
-    VIEW_COLUMNS(columns),
-    .parts = 1u << MODEL_CLUSTER,
-    .source = SOURCE_RECORDS,
-    .load = load,
-    .head = add_head,
-};
+static void enter(struct ui *ui, struct view *v)
+{
+    ((struct record_view *)v->state)->format = record_view_ui(ui)->format;
+}
+
+#define MESSAGE_VIEW                                                                               \
+    RECORD_VIEW, .name = "message", VIEW_COLUMNS(columns), .load = load, .create = create,         \
+        .enter = enter
+
+const struct view_ops view_message = {MESSAGE_VIEW, .position = 230, .object = &object_record,
+                                      .head = record_head};
+
+static const struct view_hint draft_hints[] = {
+    {"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
+const struct view_ops view_draft = {MESSAGE_VIEW, .object = &object_draft_record,
+                                    .title = "new message", .head = draft_head,
+                                    .hints = draft_hints};

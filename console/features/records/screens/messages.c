@@ -7,8 +7,20 @@
 #include "console/core/term/column.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
+#include "console/features/records/screens.h"
+#include "console/features/records/screens/record_commands.h"
 
 enum { CELL_INPUT_BYTES = 240, METER_CELLS = 20 };
+
+static struct record_view *state_of(const struct view *v)
+{
+    return v->state;
+}
+
+static struct record_list *list_of(const struct view *v)
+{
+    return state_of(v)->list;
+}
 
 static void time_value(const struct row *row, struct cell *c)
 {
@@ -22,12 +34,12 @@ static void add_field(const struct view *v, const struct message_field *field, s
 {
     LOCAL_BYTES(line);
     struct wire_bytes data =
-        v->format == RECORD_FORMAT_HEX ? field->raw : message_field_content(field);
-    record_format_line(data, CELL_INPUT_BYTES, v->format, &line);
+        state_of(v)->format == RECORD_FORMAT_HEX ? field->raw : message_field_content(field);
+    record_format_line(data, CELL_INPUT_BYTES, state_of(v)->format, &line);
     text_add(c->text, "%s%s", data.size < 0 ? "null" : (char *)line.data,
              data.size > CELL_INPUT_BYTES ? glyph(GLYPH_ELLIPSIS) : "");
     c->style = data.size < 0 ? STYLE_DIM : STYLE_NORMAL;
-    c->is_json = record_format_is_json(data, CELL_INPUT_BYTES, v->format);
+    c->is_json = record_format_is_json(data, CELL_INPUT_BYTES, state_of(v)->format);
 }
 
 static void key_value(const struct row *row, struct cell *c)
@@ -42,7 +54,7 @@ static void key_value(const struct row *row, struct cell *c)
 static const char *find_difference(const struct row *row)
 {
     const struct view *v = row->owner;
-    const struct record_list *list = v->records;
+    const struct record_list *list = list_of(v);
     size_t index = (size_t)(row->id.number - list->items->id);
     return index < list->count ? record_census_judge(&list->census, list->items[index].shape)
                                : NULL;
@@ -73,7 +85,7 @@ static void value_value(const struct row *row, struct cell *c)
 {
     const struct message *m = row->item;
     const struct view *v = row->owner;
-    const struct record_columns *chosen = &v->records->columns;
+    const struct record_columns *chosen = &list_of(v)->columns;
     struct message_field value =
         m->projection.size > 0 ? (struct message_field){.raw = m->projection} : m->value;
     /* At 80 columns, the branch's name would only repeat the type and displace all fields. */
@@ -96,7 +108,7 @@ static void headers_value(const struct row *row, struct cell *c)
 {
     const struct view *v = row->owner;
     LOCAL_BYTES(line);
-    record_format_headers(row->item, CELL_INPUT_BYTES, v->format, &line);
+    record_format_headers(row->item, CELL_INPUT_BYTES, state_of(v)->format, &line);
     text_add(c->text, "%s", (char *)line.data);
 }
 
@@ -172,7 +184,7 @@ static void chosen_value(const void *definition, const struct row *row, struct c
     } else {
         read_chosen_cell(column, row, c);
     }
-    if (column == find_marking_column(&v->records->columns)) {
+    if (column == find_marking_column(&list_of(v)->columns)) {
         mark_record(row, c);
     }
 }
@@ -201,7 +213,7 @@ void messages_set_columns(struct view *v, const struct record_columns *chosen)
 {
     _Static_assert((int)RECORD_MAX_COLUMNS <= TABLE_MAX_COLUMNS, "a table must hold all columns");
     struct table *t = &v->table;
-    struct record_columns *own = &v->records->columns;
+    struct record_columns *own = &list_of(v)->columns;
     if (own->count == chosen->count &&
         ARRAY_ALL(c, own->items, own->count,
                   str_equal(c->name, chosen->items[c - own->items].name))) {
@@ -219,7 +231,7 @@ void messages_set_columns(struct view *v, const struct record_columns *chosen)
 
 static void load(struct view *v)
 {
-    const struct record_list *list = v->records;
+    const struct record_list *list = list_of(v);
     if (list->columns.count == 0 && list->topic_count > 0) {
         view_insert_columns(v, NULL, &topic_column, 1);
     }
@@ -227,18 +239,18 @@ static void load(struct view *v)
         ARRAY_ANY(item, list->items, list->count, item->message->value.type.size > 0)) {
         view_insert_columns(v, "key", &type_column, 1);
     }
-    v->table.at_end = v->records->query.follow;
-    FOR_EACH(item, v->records->items, v->records->count) {
+    v->table.at_end = list_of(v)->query.follow;
+    FOR_EACH(item, list_of(v)->items, list_of(v)->count) {
         table_add(&v->table, (struct row){{item->topic, item->id}, item->message, v});
     }
 }
 
 static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
-    to->id = VIEW_MESSAGE;
+    to->ops = &view_message;
     to->topic = row->id.name;
-    to->message = row->item;
-    to->partition = to->message->partition;
+    to->arguments = row->item;
+    to->partition = ((const struct message *)row->item)->partition;
     return true;
 }
 
@@ -295,7 +307,7 @@ static void add_progress(const struct record_list *list, struct cell *line)
 
 static const struct model_offset *find_offset(const struct view *v, const struct model_group *g)
 {
-    const struct query *q = &v->records->query;
+    const struct query *q = &list_of(v)->query;
     return group_type_of(g)->has_share_state
                ? NULL
                : model_find_offset(g, g->offset_count, q->topic, q->partition);
@@ -304,7 +316,8 @@ static const struct model_offset *find_offset(const struct view *v, const struct
 const struct model_group *messages_find_group(const struct view *v)
 {
     const struct model_group *found = NULL;
-    if (v->records == NULL || v->records->query.partition == ANY_PARTITION || v->model == NULL) {
+    if (record_view_list(v) == NULL || list_of(v)->query.partition == ANY_PARTITION ||
+        v->model == NULL) {
         return NULL;
     }
     if (v->scope.group != NULL) {
@@ -361,19 +374,19 @@ static bool has_json_values(const struct record_list *list)
 
 static void head(const struct view *v, struct view_head *h)
 {
-    const struct scan_report *r = &v->records->report;
+    const struct scan_report *r = &list_of(v)->report;
     struct cell progress = {0};
     char *query = view_head_line(h, STYLE_NORMAL);
-    query_describe(&v->records->query, query);
-    if (v->format != RECORD_FORMAT_AUTO) {
-        text_add(query, "; format %s", record_format_name(v->format));
+    query_describe(&list_of(v)->query, query);
+    if (state_of(v)->format != RECORD_FORMAT_AUTO) {
+        text_add(query, "; format %s", record_format_name(state_of(v)->format));
     }
     /* The bottom line has no room for this key at 80 columns. */
-    if (v->records->columns.count == 0 && has_json_values(v->records)) {
+    if (list_of(v)->columns.count == 0 && has_json_values(list_of(v))) {
         text_add(query, ". Ctrl+W: fields as columns");
     }
-    add_state(v->records, &h->lines[h->count++]);
-    add_progress(v->records, &progress);
+    add_state(list_of(v), &h->lines[h->count++]);
+    add_progress(list_of(v), &progress);
     view_head_text(h, progress.style, progress.text);
     if (r->problem_count > 1) {
         HEAD_LINE(h, STYLE_CRITICAL, "%s (first of %s problems)", r->problem,
@@ -384,9 +397,9 @@ static void head(const struct view *v, struct view_head *h)
     for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
         view_head_text(h, STYLE_WARNING, r->warnings[kind]);
     }
-    add_differences(v->records, h);
+    add_differences(list_of(v), h);
     add_group(v, h);
-    const char *command = v->records->copy_command;
+    const char *command = list_of(v)->copy_command;
     if (command != NULL) {
         view_head_text(
             h, STYLE_NORMAL,
@@ -403,15 +416,43 @@ static void identify_row(struct object *o)
     o->number = ((const struct message *)o->row->item)->partition;
 }
 
+/* `arguments` points at the list to share, or is NULL for a new one. */
+static void create(struct view *v, const void *arguments)
+{
+    const struct view_target *s = &v->scope;
+    if (arguments != NULL) {
+        state_of(v)->list = *(struct record_list *const *)arguments;
+        list_of(v)->refs++;
+        return;
+    }
+    struct query query;
+    query_init(&query, s->topic, s->partition);
+    query_seek(&query, s->has_offset ? (struct position){POSITION_OFFSET, s->offset}
+                                     : (struct position){POSITION_BEFORE_END, QUERY_TAIL_RECORDS});
+    state_of(v)->list = record_list_new(&query);
+}
+
+static void enter(struct ui *ui, struct view *v)
+{
+    const struct record_ui *choices = record_view_ui(ui);
+    state_of(v)->format = choices->format;
+    if (str_equal(v->scope.topic, choices->columns_topic)) {
+        messages_set_columns(v, &choices->columns);
+    }
+}
+
 const struct view_ops view_messages = {
     .name = "messages",
-    .rows = OBJECT_RECORD,
-    .object = OBJECT_RECORD_LIST,
-    .pane = PANE_RECORD,
+    .position = 220,
+    .rows = &object_record,
+    .object = &object_record_list,
+    .pane = message_pane,
     .identify_row = identify_row,
     VIEW_COLUMNS(columns),
-    .parts = 1u << MODEL_CLUSTER,
-    .source = SOURCE_RECORDS,
+    RECORD_VIEW,
+    .create = create,
+    .enter = enter,
+    .filter_hint = "search",
     .load = load,
     .open = open_row,
     .head = head,

@@ -2,18 +2,23 @@
 #include "console/core/term/column.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/ui_internal.h"
+#include "console/features/records/commands.h"
+#include "console/features/records/commands/record_options.h"
+#include "console/features/records/screens.h"
 #include "console/features/records/screens/messages.h"
+#include "console/features/records/screens/record_commands.h"
+#include "console/features/records/screens/record_editor.h"
 
 static const struct message *selected_message(const struct view *v)
 {
-    const struct row *row = object_find(v, OBJECT_RECORD).row;
-    return row != NULL ? row->item : v->message;
+    const struct row *row = object_find(v, &object_record).row;
+    return row != NULL ? row->item : record_view_message(v);
 }
 
 /* The records of one list may be from several topics. */
 static const char *topic_of_record(const struct view *v)
 {
-    return text_or(object_find(v, OBJECT_RECORD).name, v->scope.topic);
+    return text_or(object_find(v, &object_record).name, v->scope.topic);
 }
 
 /* Returns the topic of the view or of its selected row, or NULL after showing a message. */
@@ -21,31 +26,16 @@ static const char *require_topic(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
     struct object o = object_selected(v, OBJECT_OF_ROW);
-    if (o.name != NULL && (o.kind == OBJECT_TOPIC || o.kind == OBJECT_PARTITION)) {
+    if (o.name != NULL && (o.kind == &object_topic || o.kind == &object_partition)) {
         return o.name;
     }
-    if (o.kind == OBJECT_TOPIC && o.mark_count > 1) {
+    if (o.kind == &object_topic && o.mark_count > 1) {
         return MARKED_ARGUMENT;
     }
     if (v->scope.topic == NULL) {
         UI_INFORM(ui, "select a topic first; press 3 for the list of topics");
     }
     return v->scope.topic;
-}
-
-bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
-                                  int32_t *partition)
-{
-    const struct model *m = ui_displayed_model(ui);
-    if (m != NULL && model_find_topic(m, name) != NULL) {
-        snprintf(topic, ACTION_TOPIC_BYTES, "%.249s", name);
-        *partition = ANY_PARTITION;
-    } else if (m == NULL || !text_parse_partition(name, topic, ACTION_TOPIC_BYTES, partition) ||
-               model_find_partition(m, topic, *partition) == NULL) {
-        UI_WARN(ui, "unknown topic or partition %s", name);
-        return false;
-    }
-    return true;
 }
 
 /* The arguments are TOPIC[-PARTITION] [FROM] [--jq EXPRESSION]. */
@@ -62,7 +52,7 @@ void record_commands_tail(struct ui *ui, const struct command_call *call)
     char *from_text = TEXT_FORMAT("%.*s", (int)(jq - rest) - (jq > rest && *jq != '\0'), rest);
     if (size == 0 || !position_parse_browsing(from_text, ui->now_ms, &from)) {
         UI_WARN(ui, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s", POSITION_USAGE);
-    } else if (record_commands_resolve_name(ui, name, topic, &partition)) {
+    } else if (prompt_commands_resolve_name(ui, name, topic, &partition)) {
         struct query query;
         struct err_text error;
         query_init(&query, topic, partition);
@@ -78,7 +68,7 @@ void record_commands_tail(struct ui *ui, const struct command_call *call)
 
 static void restart_scan(struct view *v)
 {
-    record_list_restart(v->records);
+    record_list_restart(record_view_list(v));
     v->table.moved = false;
     view_reload(v);
 }
@@ -87,12 +77,12 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
 {
     struct view *v = ui_view(ui);
     struct position from;
-    if (v->records == NULL) {
+    if (record_view_list(v) == NULL) {
         UI_INFORM(ui, "the :from command works only in the messages view; press t on a topic");
     } else if (!position_parse_browsing(call->text, ui->now_ms, &from)) {
         UI_WARN(ui, ":from expects %s", POSITION_USAGE);
     } else {
-        query_seek(&v->records->query, from);
+        query_seek(&record_view_list(v)->query, from);
         restart_scan(v);
     }
 }
@@ -100,9 +90,9 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
 void record_commands_show_columns(struct ui *ui, const struct record_columns *columns)
 {
     struct view *v = ui_view(ui);
-    if (v->records != NULL) {
-        ui->record_columns = *columns;
-        snprintf(ui->record_columns_topic, sizeof ui->record_columns_topic, "%s", v->scope.topic);
+    if (record_view_list(v) != NULL) {
+        record_view_ui(ui)->columns = *columns;
+        snprintf(record_view_ui(ui)->columns_topic, ACTION_TOPIC_BYTES, "%s", v->scope.topic);
         messages_set_columns(v, columns);
         view_reload(v);
     }
@@ -112,7 +102,7 @@ void record_commands_choose_columns(struct ui *ui, const struct command_call *ca
 {
     struct record_columns columns;
     struct err_text error;
-    if (ui_view(ui)->records == NULL) {
+    if (record_view_list(ui_view(ui)) == NULL) {
         UI_INFORM(ui, "the :columns command works only in the messages view; press t on a topic");
     } else if (!record_columns_parse(call->text, &columns, &error)) {
         UI_WARN(ui, "%s", error.text);
@@ -134,8 +124,8 @@ static bool has_value(const struct message *m)
 static const struct message *find_example(const struct view *v)
 {
     const struct message *m = selected_message(v);
-    for (size_t i = v->records->count; i > 0 && !has_value(m); i--) {
-        m = v->records->items[i - 1].message;
+    for (size_t i = record_view_list(v)->count; i > 0 && !has_value(m); i--) {
+        m = record_view_list(v)->items[i - 1].message;
     }
     return m;
 }
@@ -143,7 +133,7 @@ static const struct message *find_example(const struct view *v)
 const char *record_commands_format_columns(struct arena *arena, const struct object *o)
 {
     const struct message *m = find_example(o->view);
-    struct record_columns columns = o->view->records->columns;
+    struct record_columns columns = record_view_list(o->view)->columns;
     LOCAL_BYTES(line);
     bytes_printf(&line, "columns ");
     if (columns.count == 0) {
@@ -172,8 +162,9 @@ static void open_list(struct ui *ui, struct record_list *list)
 {
     const char *topic = list->topic_count > 0 ? MARKED_ARGUMENT : list->query.topic;
     const char *group = find_selected_group(ui_view(ui), &list->query);
-    view_stack_open_target(ui, &VIEW_TARGET(VIEW_MESSAGES, .topic = topic, .group = group,
-                                            .partition = list->query.partition, .records = list));
+    view_stack_open_target(ui,
+                           &VIEW_TARGET(&view_messages, .topic = topic, .group = group,
+                                        .partition = list->query.partition, .arguments = &list));
     record_list_unref(list);
 }
 
@@ -186,7 +177,7 @@ void record_commands_open_query(struct ui *ui, struct query *query)
 static void select_topics(struct record_list *list, const struct view *v)
 {
     struct arena *arena = &list->query.arena;
-    const struct record_list *before = v->records;
+    const struct record_list *before = record_view_list(v);
     size_t count = before != NULL ? (size_t)before->topic_count : v->table.row_count;
     list->topics = arena_array(arena, count, sizeof *list->topics);
     for (size_t i = 0; i < count; i++) {
@@ -219,7 +210,8 @@ void record_commands_search(struct ui *ui, const struct command_call *call)
     if (str_equal(topic, MARKED_ARGUMENT)) {
         select_topics(list, ui_view(ui));
     }
-    if (ui_view(ui)->records != NULL && query_is_search(&ui_view(ui)->records->query)) {
+    if (record_view_list(ui_view(ui)) != NULL &&
+        query_is_search(&record_view_list(ui_view(ui))->query)) {
         view_stack_pop(ui);
     }
     open_list(ui, list);
@@ -232,8 +224,9 @@ static bool may_produce(struct ui *ui)
     const char *why = ui->read_only          ? "this console is read-only"
                       : !is_identified       ? "no broker has responded yet"
                       : ui->recorded != NULL ? "the screen shows a recording"
-                      : ui->outgoing != NULL ? "the previous record is still being sent"
-                                             : NULL;
+                      : record_view_ui(ui)->outgoing != NULL
+                          ? "the previous record is still being sent"
+                          : NULL;
     if (why != NULL) {
         UI_WARN(ui, "cannot produce: %s", why);
     }
@@ -243,8 +236,8 @@ static bool may_produce(struct ui *ui)
 void record_commands_preview(struct ui *ui, const char *topic, const struct message *m)
 {
     if (may_produce(ui)) {
-        view_stack_push(ui, &VIEW_TARGET(VIEW_MESSAGE, .is_draft = true, .topic = topic,
-                                         .partition = m->partition, .message = m));
+        view_stack_push(ui, &VIEW_TARGET(&view_draft, .topic = topic, .partition = m->partition,
+                                         .arguments = m));
     }
 }
 
@@ -270,7 +263,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
     m.value.raw = message_text_bytes(line);
     if (line[0] == '\0' || strncmp(line, "--", 2) == 0) {
         UI_WARN(ui, "usage: produce TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE");
-    } else if (record_commands_resolve_name(ui, destination, topic, &m.partition)) {
+    } else if (prompt_commands_resolve_name(ui, destination, topic, &m.partition)) {
         record_commands_preview(ui, topic, &m);
     }
 }
@@ -278,7 +271,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
 static const struct message *require_record(struct ui *ui)
 {
     const struct message *m = selected_message(ui_view(ui));
-    if (m == NULL || m->is_marker || ui_view(ui)->scope.is_draft) {
+    if (m == NULL || m->is_marker || record_view_is_draft(ui_view(ui))) {
         UI_INFORM(ui, "select a record in the messages view first");
         return NULL;
     }
@@ -297,17 +290,20 @@ void record_commands_republish(struct ui *ui, const struct command_call *call)
     copy.projection.size = 0;
     if (destination[0] == '\0') {
         record_commands_preview(ui, topic_of_record(ui_view(ui)), &copy);
-    } else if (record_commands_resolve_name(ui, destination, topic, &copy.partition)) {
+    } else if (prompt_commands_resolve_name(ui, destination, topic, &copy.partition)) {
         record_commands_preview(ui, topic, &copy);
     }
 }
 
+static bool has_editor(const struct ui *ui)
+{
+    return ui->has_terminal && record_editor_command() != NULL;
+}
+
 static void edit(struct ui *ui, const char *topic, const struct message *m)
 {
-    if (may_produce(ui)) {
-        mem_free(ui->editing);
-        ui->editing = message_copy(m);
-        snprintf(ui->editing_topic, sizeof ui->editing_topic, "%s", topic);
+    if (ui->job == NULL && may_produce(ui)) {
+        ui->job = record_editor_new(topic, m);
     }
 }
 
@@ -318,16 +314,16 @@ void record_commands_edit_new(struct ui *ui, const struct object *o)
     const char *name = object_spell(&arena, o);
     struct message m = {
         .offset = -1, .key.raw = message_text_bytes(NULL), .value.raw = message_text_bytes("")};
-    if (!ui->has_editor) {
+    if (!has_editor(ui)) {
         command_open_prompt(ui, arena_printf(&arena, "produce %s ", command_quote(&arena, name)));
-    } else if (record_commands_resolve_name(ui, name, topic, &m.partition)) {
+    } else if (prompt_commands_resolve_name(ui, name, topic, &m.partition)) {
         edit(ui, topic, &m);
     }
 }
 
 void record_commands_edit_copy(struct ui *ui, const struct object *o)
 {
-    if (ui->has_editor) {
+    if (has_editor(ui)) {
         edit(ui, topic_of_record(o->view), selected_message(o->view));
     } else {
         UI_WARN(ui, "no editor is set; set EDITOR and start the console again");
@@ -339,16 +335,16 @@ static void confirm(struct ui *ui, const char *name)
 {
     const struct view *v = ui_view(ui);
     /* A table has no widths until it is drawn, so keys typed ahead cannot confirm a preview. */
-    if (!v->scope.is_draft || v->table.widths[0] == 0) {
+    if (!record_view_is_draft(v) || v->table.widths[0] == 0) {
         UI_INFORM(ui, "a record must be previewed before it can be confirmed");
     } else if (ui->protected_name != NULL &&
                (name == NULL || strcmp(name, ui->protected_name) != 0)) {
         UI_WARN(ui, "this cluster is protected; to produce, type :confirm %s", ui->protected_name);
     } else if (may_produce(ui)) {
-        ui->outgoing = message_copy(v->message);
-        snprintf(ui->outgoing_topic, sizeof ui->outgoing_topic, "%s", v->scope.topic);
+        record_view_ui(ui)->outgoing = message_copy(record_view_message(v));
+        snprintf(record_view_ui(ui)->outgoing_topic, ACTION_TOPIC_BYTES, "%s", v->scope.topic);
         view_stack_pop(ui);
-        UI_INFORM(ui, "producing to %s", ui->outgoing_topic);
+        UI_INFORM(ui, "producing to %s", record_view_ui(ui)->outgoing_topic);
     }
 }
 
@@ -360,17 +356,19 @@ void record_commands_confirm(struct ui *ui, const struct command_call *call)
 void record_commands_switch_format(struct ui *ui, UNUSED const struct object *o)
 {
     struct view *v = ui_view(ui);
-    ui->format = (enum record_format)((ui->format + 1) % RECORD_FORMAT_COUNT);
-    v->format = ui->format;
+    record_view_ui(ui)->format =
+        (enum record_format)((record_view_ui(ui)->format + 1) % RECORD_FORMAT_COUNT);
+    ((struct record_view *)v->state)->format = record_view_ui(ui)->format;
     view_reload(v);
-    UI_INFORM(ui, "format %s%s", record_format_name(ui->format),
-              ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record"
-                                               : "");
+    UI_INFORM(ui, "format %s%s", record_format_name(record_view_ui(ui)->format),
+              record_view_ui(ui)->format == RECORD_FORMAT_AUTO
+                  ? ": detects JSON, text or binary for each record"
+                  : "");
 }
 
 void record_commands_cancel(UNUSED struct ui *ui, const struct object *o)
 {
-    o->view->records->cancelled = !o->view->records->report.finished;
+    record_view_list(o->view)->cancelled = !record_view_list(o->view)->report.finished;
 }
 
 const char *record_commands_find_obstacle(const struct object *o)
@@ -383,9 +381,10 @@ void record_commands_show_schema(struct ui *ui, UNUSED const struct command_call
 {
     const struct message *m = require_record(ui);
     if (m != NULL) {
-        view_stack_push(ui, &VIEW_TARGET(VIEW_MESSAGE, .shows_schemas = true,
-                                         .topic = topic_of_record(ui_view(ui)),
-                                         .partition = m->partition, .message = m));
+        view_stack_push(ui, &VIEW_TARGET(&view_message, .topic = topic_of_record(ui_view(ui)),
+                                         .partition = m->partition, .arguments = m));
+        ((struct record_view *)ui_view(ui)->state)->schema.is_shown = true;
+        view_reload(ui_view(ui));
     }
 }
 
@@ -404,7 +403,7 @@ static void copy_value(struct ui *ui, const struct message *m)
 
 static bool handle_list_key(struct ui *ui, struct view *v, enum input input)
 {
-    struct record_list *list = v->records;
+    struct record_list *list = record_view_list(v);
     if (input == INPUT_FILTER) {
         command_open_prompt(ui, "search ");
     } else if (input == INPUT_REFRESH) {
@@ -423,17 +422,67 @@ static bool handle_list_key(struct ui *ui, struct view *v, enum input input)
     return true;
 }
 
-bool record_commands_handle_key(struct ui *ui, int key)
+bool record_commands_handle_key(struct ui *ui, struct view *v, int key)
 {
-    struct view *v = ui_view(ui);
     const struct message *selected = selected_message(v);
     enum input input = keys_lookup(key);
-    if (v->scope.is_draft && key == 'y') {
+    if (record_view_is_draft(v) && key == 'y') {
         confirm(ui, NULL);
     } else if (input == INPUT_COPY && selected != NULL) {
         copy_value(ui, selected);
     } else {
-        return v->records != NULL && handle_list_key(ui, v, input);
+        return record_view_list(v) != NULL && handle_list_key(ui, v, input);
     }
     return true;
+}
+
+void record_commands_consume(struct ui *ui, const struct command_call *call)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition = ANY_PARTITION;
+    LOCAL_ARENA(arena);
+    struct options o;
+    struct query q;
+    struct err_text why;
+    /* An expression has spaces, so it is the rest of the line. */
+    const char *jq = query_find_jq(call->text);
+    struct command_call before_jq = *call;
+    while (before_jq.count > 0 &&
+           call->words[before_jq.count - 1] - call->words[0] >= jq - call->text) {
+        before_jq.count--;
+    }
+    if (options_parse_prompt(&before_jq, &arena, &o, &why) != ERR_NONE) {
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
+        return;
+    }
+    if (topic_consume_has_several(&o)) {
+        UI_WARN(ui, "a search of several topics works only in a shell");
+        return;
+    }
+    if (!prompt_commands_resolve_name(ui, o.words[0], topic, &partition)) {
+        return;
+    }
+    struct record_columns columns;
+    if (!record_columns_parse(text_or(o.list.columns, ""), &columns, &why)) {
+        UI_WARN(ui, "--columns: %s", why.text);
+        return;
+    }
+    query_init(&q, topic, partition);
+    err_set(&why, "the partition is given twice");
+    if ((record_options_of(&o)->partition == NULL ||
+         (partition == ANY_PARTITION &&
+          query_set(&q, "partition", record_options_of(&o)->partition, 0, &why))) &&
+        topic_consume_add_conditions(o.own, &q, &why) && query_parse(&q, jq, ui->now_ms, &why)) {
+        record_commands_open_query(ui, &q);
+        if (columns.count > 0) {
+            record_commands_show_columns(ui, &columns);
+        }
+        /* The advice for a stalled group has this option, and must work at the prompt too. */
+        if (record_options_of(&o)->limit > 0) {
+            UI_INFORM(ui, "--limit applies only in a shell; this list continues past it");
+        }
+    } else {
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
+        query_free(&q);
+    }
 }

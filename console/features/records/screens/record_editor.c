@@ -8,16 +8,19 @@
 #include "common/secrets/read_file.h"
 #include "console/base/json_document.h"
 #include "console/base/json_strings.h"
-#include "console/core/ui/commands.h"
+#include "console/core/app/interactive/screen_tasks.h"
 #include "console/features/records/commands/record_input.h"
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/scan/record_json.h"
-#include "console/features/records/screens/record_session.h"
+#include "console/features/records/screens/record_commands.h"
 
 #define SEPARATOR "\n---\n"
 
 struct record_editor {
-    const struct record_session *session;
+    struct terminal_job job;
+    const struct task_host *host;
+    const char *topic;
+    struct message *original; /* The offset of a new record is -1. */
     enum { EDITOR_STARTING, EDITOR_RUNNING, EDITOR_ENCODING } stage;
     struct arena arena;
     char *path; /* NULL until the file exists. */
@@ -36,40 +39,6 @@ const char *record_editor_command(void)
     const char *command = getenv("VISUAL");
     command = command != NULL && command[0] != '\0' ? command : getenv("EDITOR");
     return command != NULL && command[0] != '\0' ? command : NULL;
-}
-
-struct record_editor *record_editor_new(const struct record_session *s)
-{
-    static const char *const omitted[] = {
-        "offset",      "timestamp_ms", "compression",   "transaction", "marker",
-        "value_bytes", "key_decoded",  "value_decoded", "key_type",    "value_type"};
-    struct record_editor *e = MEM_NEW(struct record_editor, .session = s);
-    const struct message *m = s->ui->editing;
-    LOCAL_BYTES(json);
-    record_json_append(&json, m, NULL);
-    json_auto_t *object = json_loadb((const char *)json.data, json.size, 0, NULL);
-    ASSERT(object != NULL);
-    LOCAL_BYTES(value);
-    FOR_EACH(name, omitted, ARRAY_LENGTH(omitted)) {
-        json_object_del(object, *name);
-    }
-    if (m->offset < 0) {
-        json_object_set_new(object, "key_schema", json_null());
-        json_object_set_new(object, "value_schema", json_null());
-    }
-    if (json_is_string(json_object_get(object, "value"))) {
-        bytes_printf(&value, SEPARATOR);
-        if (m->value.decoded.size > 0) {
-            record_format_indent(m->value.decoded, &value);
-        } else {
-            bytes_append(&value, m->value.raw.data, (size_t)m->value.raw.size);
-        }
-        json_object_del(object, "value");
-    }
-    bytes_printf(&value, "\n");
-    AUTO_FREE char *head = json_dumps(object, JSON_INDENT(2));
-    e->text = arena_printf(&e->arena, "%s%s", head, (char *)value.data);
-    return e;
 }
 
 static bool write_file(struct record_editor *e, struct err_text *error)
@@ -91,7 +60,7 @@ static bool write_file(struct record_editor *e, struct err_text *error)
                 e->problem.text[0] != '\0'
                     ? arena_printf(&e->arena, "# Error: %s\n", TEXT_SAFE(e->problem.text))
                     : "",
-                e->session->ui->editing_topic, e->text) >= 0;
+                e->topic, e->text) >= 0;
     return (close(fd) == 0 && written) ||
            ERR_FAIL(error, false, "cannot write %s: %s; set TMPDIR", path, strerror(errno));
 }
@@ -164,7 +133,6 @@ static bool parse_text(struct record_editor *e)
 
 static enum err wait_for_editor(struct record_editor *e, struct err_text *error)
 {
-    const struct record_session *s = e->session;
     AUTO_FREE char *contents = NULL;
     int status = -1;
     if (waitpid(e->pid, &status, WNOHANG) == 0) {
@@ -191,7 +159,7 @@ static enum err wait_for_editor(struct record_editor *e, struct err_text *error)
     e->text = arena_strdup(&e->arena, text);
     if (parse_text(e)) {
         record_decoder_free(e->decoder); /* It remembers failures of the registry. */
-        e->decoder = record_decoder_new(s->target.settings, s->ui->editing_topic, s->timeout_ms);
+        e->decoder = record_decoder_new(e->host->target->settings, e->topic, e->host->timeout_ms);
         e->next_part = MESSAGE_KEY;
         e->stage = EDITOR_ENCODING;
     }
@@ -207,10 +175,10 @@ static bool has_bytes(struct wire_bytes a, const uint8_t *data, int32_t size)
  * Encoding could give other bytes, which compaction would take for another key. */
 static enum err restore_unchanged(struct record_editor *e, enum message_part part)
 {
-    const struct ui *ui = e->session->ui;
+    const struct ui *ui = e->host->ui;
     struct message original = e->record;
-    original.key = (struct message_field){.raw = ui->editing->key.raw};
-    original.value = (struct message_field){.raw = ui->editing->value.raw};
+    original.key = (struct message_field){.raw = e->original->key.raw};
+    original.value = (struct message_field){.raw = e->original->value.raw};
     const struct message_field *before = part == MESSAGE_KEY ? &original.key : &original.value;
     struct message_field *field = part == MESSAGE_KEY ? &e->record.key : &e->record.value;
     if (field->decoded.size == 0) {
@@ -241,8 +209,8 @@ static enum err encode_record(struct record_editor *e)
         enum err result = restore_unchanged(e, e->next_part);
         if (result == ERR_NOT_FOUND) {
             result = record_decoder_encode(e->decoder, &e->record, e->next_part,
-                                           e->schemas[e->next_part], e->session->ui->now_ms,
-                                           &e->arena, &e->problem);
+                                           e->schemas[e->next_part], e->host->ui->now_ms, &e->arena,
+                                           &e->problem);
         }
         if (result != ERR_NONE) {
             e->stage = result == ERR_BUSY ? EDITOR_ENCODING : EDITOR_STARTING;
@@ -252,38 +220,77 @@ static enum err encode_record(struct record_editor *e)
     return ERR_NONE;
 }
 
-bool record_editor_poll(struct record_editor *e)
+static bool poll_editor(struct terminal_job *job, const struct task_host *host)
 {
-    struct ui *ui = e->session->ui;
+    struct record_editor *e = CONTAINER_OF(job, struct record_editor, job);
+    e->host = host;
+    struct ui *ui = e->host->ui;
     struct err_text error = {"interrupted"};
     enum err result = e->is_interrupted             ? ERR_INVALID
                       : e->stage == EDITOR_STARTING ? start_editor(e, &error)
                       : e->stage == EDITOR_RUNNING  ? wait_for_editor(e, &error)
                                                     : encode_record(e);
     if (result == ERR_NONE) {
-        e->record.status = ui->editing->status;
-        record_commands_preview(ui, ui->editing_topic, &e->record);
+        e->record.status = e->original->status;
+        record_commands_preview(ui, e->topic, &e->record);
     } else if (result != ERR_BUSY) {
         UI_WARN(ui, "nothing was produced: %s", TEXT_SAFE(error.text));
     }
     return result != ERR_BUSY;
 }
 
-void record_editor_interrupt(struct record_editor *e)
+/* Cancels at the next poll, unless the editor runs and so handles Ctrl+C. */
+static void interrupt(struct terminal_job *job)
 {
+    struct record_editor *e = CONTAINER_OF(job, struct record_editor, job);
     e->is_interrupted = e->stage != EDITOR_RUNNING;
 }
 
-void record_editor_free(struct record_editor *e)
+static void free_editor(struct terminal_job *job)
 {
-    if (e == NULL) {
-        return;
-    }
+    struct record_editor *e = CONTAINER_OF(job, struct record_editor, job);
     if (e->stage == EDITOR_RUNNING) {
         kill(e->pid, SIGTERM);
     }
     remove_file(e);
     record_decoder_free(e->decoder);
     arena_free(&e->arena);
+    mem_free(e->original);
     mem_free(e);
+}
+
+struct terminal_job *record_editor_new(const char *topic, const struct message *m)
+{
+    static const char *const omitted[] = {
+        "offset",      "timestamp_ms", "compression",   "transaction", "marker",
+        "value_bytes", "key_decoded",  "value_decoded", "key_type",    "value_type"};
+    struct record_editor *e =
+        MEM_NEW(struct record_editor, .job = {poll_editor, interrupt, free_editor},
+                .original = message_copy(m));
+    e->topic = arena_strdup(&e->arena, topic);
+    LOCAL_BYTES(json);
+    record_json_append(&json, m, NULL);
+    json_auto_t *object = json_loadb((const char *)json.data, json.size, 0, NULL);
+    ASSERT(object != NULL);
+    LOCAL_BYTES(value);
+    FOR_EACH(name, omitted, ARRAY_LENGTH(omitted)) {
+        json_object_del(object, *name);
+    }
+    if (m->offset < 0) {
+        json_object_set_new(object, "key_schema", json_null());
+        json_object_set_new(object, "value_schema", json_null());
+    }
+    if (json_is_string(json_object_get(object, "value"))) {
+        bytes_printf(&value, SEPARATOR);
+        if (m->value.decoded.size > 0) {
+            record_format_indent(m->value.decoded, &value);
+        } else {
+            bytes_append(&value, m->value.raw.data, (size_t)m->value.raw.size);
+        }
+        json_object_del(object, "value");
+    }
+    bytes_printf(&value, "\n");
+    AUTO_FREE char *head = json_dumps(object, JSON_INDENT(2));
+    e->text = arena_printf(&e->arena, "%s%s", head, (char *)value.data);
+    return &e->job;
 }

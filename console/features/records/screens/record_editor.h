@@ -10,20 +10,10 @@
 
 #include "common/base/prelude.h"
 
-struct record_editor;
-struct record_session;
-
-enum { RECORD_EDITOR_POLL_MS = 20 };
+struct message;
+struct terminal_job;
 
 /* Returns the editor's shell command, or NULL if none is set. */
 const char *record_editor_command(void);
-/* Prepares to edit s->ui->editing. The caller must leave the terminal alone until it frees the
- * result. */
-struct record_editor *record_editor_new(const struct record_session *s);
-/* Returns true once the UI has the preview or a message. Until then, call it again after
- * RECORD_EDITOR_POLL_MS. */
-bool record_editor_poll(struct record_editor *e);
-/* Handles Ctrl+C: cancels at the next poll, unless the editor runs and so handles it. */
-void record_editor_interrupt(struct record_editor *e);
-/* Sends SIGTERM to an editor that still runs. Accepts NULL. */
-void record_editor_free(struct record_editor *e);
+/* Returns the job that edits a copy of `m`. It ends with the preview, or with a message. */
+struct terminal_job *record_editor_new(const char *topic, const struct message *m);

@@ -2,22 +2,7 @@
 
 #include "console/features/records/scan/key_scan.h"
 #include "console/features/records/scan/record_producer.h"
-#include "console/features/schemas/registry_session.h"
-
-enum { REDRAW_MS = 100 };
-
-static void on_redraw(uv_timer_t *timer)
-{
-    struct record_session *s = timer->data;
-    s->changed(s->ctx);
-}
-
-void record_session_request_redraw(struct record_session *s)
-{
-    if (!uv_is_active((uv_handle_t *)&s->redraw)) {
-        uv_timer_start(&s->redraw, on_redraw, REDRAW_MS, 0);
-    }
-}
+#include "console/features/records/screens/record_view.h"
 
 /* A search continues behind other screens. A tail stops while it is hidden, and while a command is
  * being typed that may refer to the selected record. */
@@ -25,7 +10,8 @@ static void update_pause(struct record_session *s)
 {
     const struct view *v = ui_view(s->ui);
     bool full = record_list_is_full(s->list);
-    bool held = s->list->query.follow ? v->records != s->list || (full && v->table.moved) : full;
+    bool held =
+        s->list->query.follow ? record_view_list(v) != s->list || (full && v->table.moved) : full;
     s->list->paused = held || (s->list->query.follow && s->list->report.caught_up &&
                                (s->ui->paused || s->ui->prompt.open));
     scanner_set_paused(s->scanner, s->list->paused);
@@ -52,10 +38,10 @@ static void on_progress(void *ctx, const struct scan_report *report)
     }
     record_list_report(s->list, report);
     /* The rows must be reloaded at once, because they may point to dropped records. */
-    if (ui_view(s->ui)->records == s->list) {
+    if (record_view_list(ui_view(s->ui)) == s->list) {
         view_reload(ui_view(s->ui));
     }
-    record_session_request_redraw(s);
+    screen_tasks_request_redraw(s->host);
 }
 
 static void stop_scan(struct record_session *s)
@@ -69,7 +55,7 @@ static void stop_scan(struct record_session *s)
 static void update_scan(struct record_session *s)
 {
     static const struct scanner_events events = {on_record, on_progress};
-    struct record_list *shown = ui_view(s->ui)->records;
+    struct record_list *shown = record_view_list(ui_view(s->ui));
     if (s->list != NULL && (s->list->refs == 1 || s->list->needs_scan || s->list->cancelled ||
                             s->list->report.finished)) {
         stop_scan(s);
@@ -82,8 +68,8 @@ static void update_scan(struct record_session *s)
         s->list = shown;
         shown->refs++;
         shown->needs_scan = false;
-        s->scanner =
-            scanner_new(s->redraw.loop, &s->target, &shown->query, s->timeout_ms, &events, s, NULL);
+        s->scanner = scanner_new(s->host->loop, s->host->target, &shown->query, s->host->timeout_ms,
+                                 &events, s, NULL);
         ASSERT(s->scanner != NULL); /* The poller accepted the same addresses. */
     }
     if (s->list != NULL) {
@@ -112,30 +98,30 @@ static void on_produced(void *ctx)
     RELEASE_AND_NULL(key_scan_free, s->outgoing_keys);
     s->ui->bell = s->ui->bell || !produced;
     RELEASE_AND_NULL(record_producer_free, s->producer);
-    MEM_FREE_AND_NULL(s->ui->outgoing);
-    s->changed(s->ctx);
+    MEM_FREE_AND_NULL(s->choices->outgoing);
+    s->host->changed(s->host->ctx);
 }
 
 static void produce(struct record_session *s)
 {
-    s->producer =
-        record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic, s->timeout_ms, NULL);
+    s->producer = record_producer_new(s->host->loop, s->host->target, s->choices->outgoing_topic,
+                                      s->host->timeout_ms, NULL);
     ASSERT(s->producer != NULL);
     record_producer_set_partitioner(s->producer, choose_partitioner(s).partitioner);
-    record_producer_send(s->producer, s->ui->outgoing, 1, on_produced, s);
+    record_producer_send(s->producer, s->choices->outgoing, 1, on_produced, s);
 }
 
 /* Produces the confirmed record, or names the hash in its preview, once the keys are sampled. */
 static void use_sample(void *ctx)
 {
     struct record_session *s = ctx;
-    struct view *v = ui_view(s->ui);
-    if (s->ui->outgoing != NULL) {
+    struct record_view *r = record_view_of(ui_view(s->ui));
+    if (s->choices->outgoing != NULL) {
         produce(s);
-    } else if (s->outgoing_keys != NULL && v->partitioner == NULL) {
-        v->partitioner = mem_alloc(sizeof *v->partitioner);
-        *v->partitioner = choose_partitioner(s);
-        record_session_request_redraw(s);
+    } else if (s->outgoing_keys != NULL && r != NULL && r->partitioner == NULL) {
+        r->partitioner = mem_alloc(sizeof *r->partitioner);
+        *r->partitioner = choose_partitioner(s);
+        screen_tasks_request_redraw(s->host);
     }
 }
 
@@ -143,13 +129,13 @@ static void use_sample(void *ctx)
 static void update_outgoing(struct record_session *s)
 {
     struct view *v = ui_view(s->ui);
-    const struct message *m = s->ui->outgoing;
-    const char *topic = s->ui->outgoing_topic;
+    const struct message *m = s->choices->outgoing;
+    const char *topic = s->choices->outgoing_topic;
     if (s->producer != NULL) {
         return;
     }
-    if (m == NULL && v->scope.is_draft) {
-        m = v->message;
+    if (m == NULL && record_view_is_draft(v)) {
+        m = record_view_message(v);
         topic = v->scope.topic;
     }
     bool needs_hash = m != NULL && m->partition == ANY_PARTITION && m->key.raw.size >= 0;
@@ -158,51 +144,56 @@ static void update_outgoing(struct record_session *s)
         RELEASE_AND_NULL(key_scan_free, s->outgoing_keys);
     }
     if (needs_hash && s->outgoing_keys == NULL) {
-        MEM_FREE_AND_NULL(v->partitioner);
+        struct record_view *r = record_view_of(v);
+        if (r != NULL) {
+            MEM_FREE_AND_NULL(r->partitioner);
+        }
         s->outgoing_keys =
-            key_scan_new(s->redraw.loop, &s->target, topic, s->timeout_ms, use_sample, s);
+            key_scan_new(s->host->loop, s->host->target, topic, s->host->timeout_ms, use_sample, s);
     } else if (!needs_hash || s->outgoing_keys->is_finished) {
         use_sample(s);
     }
 }
 
-void record_session_start(struct record_session *s, uv_loop_t *loop)
+static void start(void *state, struct task_host *host)
 {
-    uv_timer_init(loop, &s->redraw);
-    s->redraw.data = s;
-    schema_session_start(s, loop);
+    struct record_session *s = state;
+    s->host = host;
+    s->ui = host->ui;
+    schema_session_start(s, host->loop);
 }
 
-void record_session_update(struct record_session *s)
+static void update(void *state, UNUSED struct task_host *host)
 {
+    struct record_session *s = state;
+    s->choices = record_view_ui(s->ui);
     update_scan(s);
-    key_session_update(s);
     schema_session_update(s);
-    registry_session_update(s);
     update_outgoing(s);
 }
 
-bool record_session_is_idle(const struct record_session *s)
+static bool is_idle(const void *state)
 {
+    const struct record_session *s = state;
     return s->producer == NULL && (s->outgoing_keys == NULL || s->outgoing_keys->is_finished) &&
-           s->keys.scanner == NULL && s->schemas.decoder == NULL &&
-           registry_session_is_idle(s->registry) &&
+           s->schemas.decoder == NULL &&
            (s->list == NULL || s->list->paused || s->list->report.caught_up);
 }
 
-void record_session_stop(struct record_session *s)
+static void stop(void *state)
 {
+    struct record_session *s = state;
     stop_scan(s);
-    key_session_stop(s);
     schema_session_stop(s);
-    registry_session_free(s->registry);
     if (s->producer != NULL) {
         fprintf(stderr, "barnabas: closed while producing. %s\n",
                 record_producer_describe(s->producer, TEXT_BUFFER));
-    } else if (s->outgoing_keys != NULL && s->ui->outgoing != NULL) {
+    } else if (s->outgoing_keys != NULL && s->choices->outgoing != NULL) {
         fprintf(stderr, "barnabas: closed before the record was produced\n");
     }
     key_scan_free(s->outgoing_keys);
     record_producer_free(s->producer);
-    uv_close((uv_handle_t *)&s->redraw, NULL);
 }
+
+const struct screen_task record_session_task = {sizeof(struct record_session), start, update,
+                                                is_idle, stop};

@@ -3,6 +3,7 @@
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/formats/schema_text.h"
 #include "console/features/records/screens/record_session.h"
+#include "console/features/records/screens/record_view.h"
 
 static void cancel(struct schema_session *session)
 {
@@ -25,27 +26,29 @@ void schema_session_update(struct record_session *s)
 {
     struct schema_session *session = &s->schemas;
     struct view *v = ui_view(s->ui);
-    if (!v->scope.shows_schemas || !v->schema.is_requested) {
+    struct record_view *r = record_view_of(v);
+    bool is_shown = r != NULL && r->schema.is_shown;
+    if (!is_shown || !r->schema.is_requested) {
         cancel(session);
     }
-    while (v->scope.shows_schemas && v->schema.next_part < MESSAGE_PART_COUNT) {
+    while (is_shown && r->schema.next_part < MESSAGE_PART_COUNT) {
         struct record_schema schema;
         struct err_text error;
         if (session->decoder == NULL) {
-            v->schema.is_requested = true;
+            r->schema.is_requested = true;
             session->decoder =
-                record_decoder_new(s->target.settings, v->scope.topic, s->timeout_ms);
+                record_decoder_new(s->host->target->settings, v->scope.topic, s->host->timeout_ms);
         }
-        enum err e = record_decoder_describe(session->decoder, v->message, v->schema.next_part,
+        enum err e = record_decoder_describe(session->decoder, r->message, r->schema.next_part,
                                              (int64_t)uv_now(session->timer.loop), &schema, &error);
         if (e == ERR_BUSY) {
             uv_timer_start(&session->timer, on_timer, RECORD_DECODER_POLL_MS, 0);
             return;
         }
-        schema_text_append(&schema, v->schema.next_part++, e == ERR_NONE ? NULL : error.text,
-                           &v->schema.text);
+        schema_text_append(&schema, r->schema.next_part++, e == ERR_NONE ? NULL : error.text,
+                           &r->schema.text);
         view_reload(v);
-        record_session_request_redraw(s);
+        screen_tasks_request_redraw(s->host);
     }
     cancel(session);
 }

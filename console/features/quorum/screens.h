@@ -1,0 +1,7 @@
+/* What this feature adds to the screens. feature.c lists it. */
+#pragma once
+
+#include "console/core/views/view.h"
+
+extern const struct view_ops view_quorum;
+extern const struct object_kind object_quorum_node;

@@ -1,0 +1,8 @@
+/* What other features may use of this one. */
+#pragma once
+
+#include "console/features/records/commands/set_aside_consume.h"
+#include "console/features/records/formats/format.h"
+#include "console/features/records/scan/key_sample.h"
+#include "console/features/records/scan/scanner.h"
+#include "console/features/records/screens.h"
