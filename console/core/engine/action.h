@@ -299,8 +299,8 @@ struct action {
     int64_t response_ms;
     /* When polls began failing to read the action's progress, or 0 if the last poll succeeded. */
     int64_t unreadable_since_ms;
-    /* The last time that a poll showed this action's reassignments still in progress. */
-    int64_t copied_ms;
+    /* When a poll last showed the cluster at work on the rows, as in a copy of replicas. */
+    int64_t progress_ms;
     enum action_result result;
     enum kafka_error last_error; /* Of the latest response. */
     bool plan_completed;         /* The result is partial only because of what the plan left out. */

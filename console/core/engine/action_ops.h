@@ -219,6 +219,9 @@ void action_poll_group(const struct action_spec *spec, struct poll_scope *scope)
 
 /* Changes the state, which nothing else does. action_state.c lists the legal transitions. */
 void action_enter(struct action *a, enum action_state next);
+/* For advance(): returns true if ACTION_VERIFY_TIMEOUT_MS have passed since both the last response
+ * and a->progress_ms. */
+bool action_is_stalled(const struct action *a, const struct model *m);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
  * controller". */
 const char *action_awaited_node(const struct action *a);

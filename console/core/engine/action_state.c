@@ -57,6 +57,11 @@ bool action_is_running(const struct action *a)
     return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
 }
 
+bool action_is_stalled(const struct action *a, const struct model *m)
+{
+    return m->taken_ms - MAX(a->progress_ms, a->response_ms) > ACTION_VERIFY_TIMEOUT_MS;
+}
+
 bool action_supports_resume(const struct action *a)
 {
     return a->plan.needs_verification && a->plan.irreversible == NULL && !a->plan_completed &&

@@ -210,7 +210,7 @@ static void track_copies(struct action *a, const struct model *m)
             }
         }
     }
-    a->copied_ms = a->moves.moving > 0 ? m->taken_ms : a->copied_ms;
+    a->progress_ms = a->moves.moving > 0 ? m->taken_ms : a->progress_ms;
 }
 
 /* Returns true if cluster state `m` shows the requested leader or replicas for every partition in
@@ -496,7 +496,7 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         return BATCH_STEP_SEND;
     }
     /* Another console may have set a throttle while the batch was copying. */
-    if (is_applied(a, m) && throttle_awaits_rates(a, m, a->copied_ms)) {
+    if (is_applied(a, m) && throttle_awaits_rates(a, m, a->progress_ms)) {
         return BATCH_STEP_WAIT;
     }
     bool cancelled = collect_cancellations(a, m);
@@ -528,12 +528,11 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         return BATCH_STEP_SEND;
     }
     if (!applied) {
-        int64_t since_ms = MAX(a->copied_ms, a->response_ms);
-        if (m->taken_ms - since_ms > ACTION_VERIFY_TIMEOUT_MS) {
+        if (action_is_stalled(a, m)) {
             text_add(why, "cluster metadata still does not show the change %d s after %s",
                      ACTION_VERIFY_TIMEOUT_MS / 1000,
-                     since_ms == a->response_ms ? "the request was accepted"
-                                                : "the reassignment ended");
+                     a->progress_ms <= a->response_ms ? "the request was accepted"
+                                                      : "the reassignment ended");
             mark_from_snapshot(a, m);
             return BATCH_STEP_STOP;
         }

@@ -423,8 +423,8 @@ static enum batch_step follow(struct action *a, const struct model *m, char why[
             text_format(problem, "%s: %s", TEXT_SAFE(r->topic), TEXT_SAFE(r->error));
         }
     }
-    a->copied_ms = missing == NULL && problem[0] == '\0' ? m->taken_ms : a->copied_ms;
-    if (m->taken_ms - MAX(a->copied_ms, a->response_ms) > ACTION_VERIFY_TIMEOUT_MS) {
+    a->progress_ms = missing == NULL && problem[0] == '\0' ? m->taken_ms : a->progress_ms;
+    if (action_is_stalled(a, m)) {
         text_add(why, missing != NULL ? "topic %s does not exist" : "the cluster keeps retrying %s",
                  missing != NULL ? missing : problem);
         return BATCH_STEP_STOP;

@@ -218,12 +218,11 @@ static enum batch_step follow_purge(struct action *a, const struct model *m, cha
     for (int i = 0; i < a->plan.row_count; i++) {
         struct action_row *row = &a->plan.rows[i];
         bool is_done = has_applied_purge(a, i);
-        a->copied_ms = is_done && row->state != ACTION_ROW_DONE ? m->taken_ms : a->copied_ms;
+        a->progress_ms = is_done && row->state != ACTION_ROW_DONE ? m->taken_ms : a->progress_ms;
         row->state = is_done ? ACTION_ROW_DONE : ACTION_ROW_PENDING;
         waiting = waiting == NULL && !is_done ? row : waiting;
     }
-    if (waiting != NULL &&
-        m->taken_ms - MAX(a->copied_ms, a->response_ms) > ACTION_VERIFY_TIMEOUT_MS) {
+    if (waiting != NULL && action_is_stalled(a, m)) {
         text_add(why,
                  "%s still has its points, and gives them up once its backup works; see `barnabas "
                  "backup describe`",

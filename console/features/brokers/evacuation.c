@@ -268,7 +268,7 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
 {
     a->batch.to = a->plan.row_count; /* No row needs a request. */
     if (mark_moved_rows(a, m)) {
-        a->copied_ms = m->taken_ms;
+        a->progress_ms = m->taken_ms;
     }
     if (!has_wanted_mark(&a->spec, m)) {
         text_add(why, "another request has changed the mark of broker %d", (int)a->spec.broker);
@@ -279,7 +279,7 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
         leave_out_blocked(a, m, left.blocked_count);
         return BATCH_STEP_END;
     }
-    if (m->taken_ms - MAX(a->copied_ms, a->response_ms) <= ACTION_VERIFY_TIMEOUT_MS) {
+    if (!action_is_stalled(a, m)) {
         return BATCH_STEP_WAIT;
     }
     bool lags = is_return(&a->spec) && !left.movable->replicas[0].in_sync;

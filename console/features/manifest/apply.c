@@ -298,9 +298,7 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
     if (action_plan_is_mixed(&a->plan)) {
         if (!action_reassignments_fresh(&a->spec, m, a->response_ms, why)) {
             text_format(why, "the controller does not list the reassignments");
-            return m->taken_ms - MAX(a->response_ms, a->copied_ms) > ACTION_VERIFY_TIMEOUT_MS
-                       ? BATCH_STEP_STOP
-                       : BATCH_STEP_WAIT;
+            return action_is_stalled(a, m) ? BATCH_STEP_STOP : BATCH_STEP_WAIT;
         }
         enum batch_step step = batch_advance(a, m, why);
         /* The time for the comparison with the file starts when the copies end. */

@@ -238,7 +238,7 @@ static enum batch_step track_moves(struct action *a, const struct model *m, char
         } else if (at.dir != NULL && at.future != NULL &&
                    strcmp(at.future_dir->path, row->to_text) == 0) {
             a->moves.moving++;
-            a->copied_ms = b->dirs_read_ms;
+            a->progress_ms = b->dirs_read_ms;
             row->size_bytes = at.current->size_bytes;
             row->copied_bytes = model_sum(0, MIN(at.future->size_bytes, row->size_bytes));
         }
@@ -246,8 +246,7 @@ static enum batch_step track_moves(struct action *a, const struct model *m, char
     if (action_progress(a).left == 0) {
         return BATCH_STEP_END;
     }
-    if (b->dirs_read_ms - (a->copied_ms > a->response_ms ? a->copied_ms : a->response_ms) <
-        MISSING_GRACE_MS) {
+    if (b->dirs_read_ms - MAX(a->progress_ms, a->response_ms) < MISSING_GRACE_MS) {
         return BATCH_STEP_WAIT;
     }
     batch_mark_rows(a, ACTION_ROW_FAILED);

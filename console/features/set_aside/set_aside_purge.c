@@ -183,12 +183,12 @@ static enum batch_step await_erasure(struct action *a, const struct model *m, ch
     FOR_EACH_MUTABLE(row, a->plan.rows + a->batch.from, a->batch.to - a->batch.from) {
         if (row->state != ACTION_ROW_DONE && is_erased(m, row->data)) {
             row->state = ACTION_ROW_DONE;
-            a->copied_ms = m->taken_ms;
+            a->progress_ms = m->taken_ms;
         }
         waiting = row->state != ACTION_ROW_DONE ? row->data : waiting;
     }
     if (waiting != NULL) {
-        if (m->taken_ms - MAX(a->copied_ms, a->response_ms) <= ACTION_VERIFY_TIMEOUT_MS) {
+        if (!action_is_stalled(a, m)) {
             return BATCH_STEP_WAIT;
         }
         text_add(why, "broker %d has not confirmed the erasure; check its log, and purge again",
