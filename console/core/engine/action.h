@@ -162,6 +162,7 @@ struct action_response {
     /* True if the transport error occurred before the request was sent. If false, the broker may
      * have applied the request despite the error. */
     bool not_sent;
+    const char *api;       /* With such an error, the name of the request's API; may be NULL. */
     enum kafka_error code; /* The top-level Kafka error code, or that of a failed partition. */
     int16_t http_status;   /* From a REST service, whose refusals have the code INVALID_REQUEST. */
     const char *message;   /* The broker's error message, or NULL. */

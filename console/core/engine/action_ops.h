@@ -80,7 +80,7 @@ struct action_outcome {
     void (*done)(const struct action *a, char headline[TEXT_MAX]);
     const char *state_label; /* The label of what verify() describes. Default: "now". */
     const char *failed;      /* The prefix of an error. Default: "Request failed". */
-    const char *api;         /* The Kafka API that the broker must support. */
+    const char *api;         /* What an old broker lacks. Default: the API of the request. */
     const char *unknown; /* The advice for an unknown outcome. Default: check the current state. */
     /* Returns the remedy for a Kafka error code. Default: action_resource_advice(). */
     const char *(*advice)(enum kafka_error code);

@@ -121,8 +121,10 @@ static void on_response(void *ctx, const struct admin_result *from)
         call->read(r, from);
     } else if (from->code == KAFKA_NONE && r->pending == 1 &&
                (r->request_count == 1 || !r->any_sent)) {
-        r->result = (struct action_response){
-            .error = from->error, .why = from->message, .not_sent = from->not_sent};
+        r->result = (struct action_response){.error = from->error,
+                                             .why = from->message,
+                                             .not_sent = from->not_sent,
+                                             .api = from->api->name};
     } else {
         /* A failed lookup has a Kafka error code. A transport error gets one, so that it does not
          * hide the results from the other brokers. */

@@ -123,7 +123,8 @@ void outcome_unreachable(struct action *a, const struct action_response *respons
 {
     const char *advice =
         response->error == ERR_UNSUPPORTED
-            ? TEXT_FORMAT("The broker does not support %s.", a->spec.ops->outcome.api)
+            ? TEXT_FORMAT("The broker does not support %s.",
+                          text_or(a->spec.ops->outcome.api, text_or(response->api, "this change")))
         : response->error == ERR_ACCESS ? "Access was denied. Nothing was changed."
                                         : "The broker could not be reached. Nothing was changed.";
     outcome_not_sent(a, response->why, advice);

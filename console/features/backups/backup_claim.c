@@ -116,7 +116,6 @@ const struct action_ops action_backup_claim = {
     .send = send_claim,
     .verify = verify_claim,
     .outcome.failed = "Claim failed",
-    .outcome.api = "ClaimPrefix",
     .replay.irreversible = "run `backup claim` in the other cluster instead",
 };
 
@@ -204,6 +203,5 @@ const struct action_ops action_backup_fork = {
     .outcome.state_label = "key prefix",
     .outcome.done = report_fork,
     .outcome.failed = "Fork failed",
-    .outcome.api = "ClaimPrefix",
     .replay.irreversible = "the cluster keeps its new key prefix",
 };

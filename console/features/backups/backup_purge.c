@@ -259,6 +259,5 @@ const struct action_ops action_backup_purge = {
     .outcome.state_label = "points",
     .outcome.failed = "Purge failed",
     .outcome.unknown = "The command can be repeated safely.",
-    .outcome.api = "PurgeBackup",
     .replay.irreversible = "erased records cannot be restored",
 };

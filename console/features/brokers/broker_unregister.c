@@ -75,7 +75,6 @@ const struct action_ops action_unregister = {
     .verify = verify,
     .outcome.state_label = "broker",
     .outcome.failed = "Unregistration failed",
-    .outcome.api = "UnregisterBroker",
     .replay.irreversible = "only the broker can register itself; start it again",
     .arguments = {action_spec_set_broker},
     .resolve = resolve,

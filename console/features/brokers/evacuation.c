@@ -341,7 +341,7 @@ static void omit_kafka_command(UNUSED const struct action *a, UNUSED struct byte
 #define EVACUATION_OPS                                                                             \
     .data_size = sizeof(enum healing_operation), .reads.needs.broken_links = true,                 \
     .plan = plan_evacuation, .preview.row = action_format_leader_row, .advance = advance,          \
-    .verify = verify, .outcome.state_label = "leaders", .outcome.api = "AlterSelfHealing",         \
+    .verify = verify, .outcome.state_label = "leaders",                                            \
     .outcome.unknown = "The request may have succeeded. Repeating the command is safe.",           \
     .replay.undo = evacuation_replay, .replay.resume = evacuation_replay,                          \
     .replay.checks_topic_ids = true

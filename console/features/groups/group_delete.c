@@ -102,6 +102,5 @@ const struct action_ops action_group_delete = {
     .verify = verify,
     .outcome.state_label = "group",
     .outcome.failed = "Deletion failed",
-    .outcome.api = "DeleteGroups",
     .replay.irreversible = "the change journal does not keep the offsets",
 };

@@ -131,12 +131,9 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 }
 
 #define KIND(ops, ...)                                                                             \
-    const struct action_ops ops = {__VA_ARGS__,                                                    \
-                                   .data_size = sizeof(struct controller_plan),                    \
-                                   .plan = plan_request,                                           \
-                                   .verify = verify,                                               \
-                                   .outcome.state_label = "state",                                 \
-                                   .outcome.api = "AlterSelfHealing"}
+    const struct action_ops ops = {__VA_ARGS__, .data_size = sizeof(struct controller_plan),       \
+                                   .plan = plan_request, .verify = verify,                         \
+                                   .outcome.state_label = "state"}
 
 KIND(action_healing_accept, .name = "healing-accept", .parse = parse_goal,
      .reads.query = controller_plan_query, .reads.extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS,

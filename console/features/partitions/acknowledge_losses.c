@@ -154,7 +154,6 @@ const struct action_ops action_acknowledge_losses = {
     .verify = verify,
     .outcome.state_label = "losses",
     .outcome.failed = "Acknowledgement failed",
-    .outcome.api = "AcknowledgeLosses",
     .replay.irreversible =
         "a broker reports a loss only once; see `barnabas cluster describe --events`",
 };

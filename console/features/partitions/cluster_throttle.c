@@ -206,7 +206,6 @@ const struct action_ops action_throttle = {
     .outcome.state_label = "throttles",
     .outcome.done = format_success,
     .outcome.failed = "Throttle change failed",
-    .outcome.api = "IncrementalAlterConfigs",
     .outcome.unknown =
         "The request may have succeeded and will not be retried. Repeating the command is safe.",
     .outcome.advice = error_advice,

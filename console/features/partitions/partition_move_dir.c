@@ -343,7 +343,6 @@ const struct action_ops action_move_dir = {
     .verify = verify_moves,
     .outcome.state_label = "replicas",
     .outcome.failed = "Move failed",
-    .outcome.api = "AlterReplicaLogDirs",
     .outcome.unknown =
         "The broker may still be moving the replicas. Continue the change to follow them.",
     .outcome.advice = advice,

@@ -399,7 +399,6 @@ const struct action_ops action_reassign_verify = {
     .verify = verify_throttle_removal,
     .outcome.state_label = "throttles",
     .outcome.failed = "Throttle change failed",
-    .outcome.api = "IncrementalAlterConfigs",
     .replay.irreversible =
         "the old lists of throttled replicas are not kept; set the rate again instead",
 };

@@ -336,7 +336,6 @@ const struct action_ops action_skip_damage = {
     .reads.is_fresh = is_fresh,
     .preview.confirm_hint = "y: skip",
     .outcome.failed = "Skip failed",
-    .outcome.api = "SkipDamage",
     .outcome.state_label = "range",
     .preview.row = format_row,
     .outcome.done = format_success,

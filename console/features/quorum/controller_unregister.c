@@ -68,6 +68,5 @@ const struct action_ops action_unregister_controller = {
     .verify = verify,
     .outcome.state_label = "quorum",
     .outcome.failed = "Unregistration failed",
-    .outcome.api = "UnregisterController",
     .replay.irreversible = "only the controller can register itself; start it again",
 };

@@ -137,7 +137,6 @@ const struct action_ops action_token_create = {
     .outcome.state_label = "token",
     .outcome.done = describe_success,
     .outcome.failed = "Creating the token failed",
-    .outcome.api = "CreateDelegationToken",
     .outcome.unknown = "Look for the token with `barnabas token list` before you create another.",
     .outcome.advice = token_lookup_advice,
     .replay.irreversible = "remove the token with `token delete`",

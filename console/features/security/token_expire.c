@@ -40,7 +40,6 @@ const struct action_ops action_token_expire = {
     .verify = verify,
     .outcome.state_label = "token",
     .outcome.failed = "Expiring the token failed",
-    .outcome.api = "ExpireDelegationToken",
     .outcome.advice = token_lookup_advice,
     .replay.irreversible = "a removed token cannot be restored; create another",
 };

@@ -92,7 +92,6 @@ const struct action_ops action_token_renew = {
     .outcome.state_label = "token",
     .outcome.done = describe_success,
     .outcome.failed = "Renewing the token failed",
-    .outcome.api = "RenewDelegationToken",
     .outcome.advice = token_lookup_advice,
     .replay.irreversible = "renew the token again for the period that you want",
 };

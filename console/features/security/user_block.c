@@ -120,7 +120,7 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
 #define BLOCKING                                                                                   \
     .data_size = sizeof(const char *), .parse = parse, .reads.query = query, .plan = plan_block,   \
     .send = send_request, .can_validate = true, .advance = await_nodes, .verify = verify,          \
-    .outcome.api = "BlockPrincipal", .outcome.advice = action_common_advice,                       \
+    .outcome.advice = action_common_advice,                                                        \
     .replay.lasting_effect = "what the user was allowed or denied in the meantime",                \
     .replay.undo = replan_block, .replay.resume = replan_block
 

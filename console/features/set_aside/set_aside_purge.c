@@ -225,6 +225,5 @@ const struct action_ops action_set_aside_purge = {
     .outcome.state_label = "items",
     .outcome.failed = "Purge failed",
     .outcome.unknown = "The command can be repeated safely.",
-    .outcome.api = "PurgeSetAside",
     .replay.irreversible = "erased records cannot be restored",
 };

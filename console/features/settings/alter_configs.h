@@ -34,7 +34,7 @@ bool alter_configs_verify(const struct action *a, const struct model *m, char no
     .reads.is_fresh = alter_configs_is_fresh, .preview.row = alter_configs_format_row,             \
     .preview.kafka_command = alter_configs_kafka_command, .send = alter_configs_send,              \
     .can_validate = true, .verify = alter_configs_verify, .outcome.state_label = "settings",       \
-    .outcome.failed = "Config change failed", .outcome.api = "IncrementalAlterConfigs",            \
+    .outcome.failed = "Config change failed",                                                      \
     .replay.lasting_effect = "the effects of the settings while they applied",                     \
     .replay.checks_topic_ids = true
 

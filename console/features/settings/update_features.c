@@ -204,7 +204,6 @@ const struct action_ops action_update_features = {
     .verify = verify,
     .outcome.state_label = "levels",
     .outcome.failed = "The feature update failed",
-    .outcome.api = "UpdateFeatures",
     .replay.undo = undo,
 };
 

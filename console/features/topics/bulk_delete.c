@@ -321,7 +321,6 @@ const struct action_ops bulk_delete_topics = {
     .advance = check_final_uploads,
     .verify = verify_topics,
     .outcome.state_label = "topics",
-    .outcome.api = "DeleteTopics",
     .replay.undo = undo_topics,
     .replay.lasting_effect = "the failure of any writes while the topics were deleted",
 };
@@ -334,6 +333,5 @@ const struct action_ops bulk_delete_groups = {
     .send = send_groups,
     .verify = verify_groups,
     .outcome.state_label = "groups",
-    .outcome.api = "DeleteGroups",
     .replay.irreversible = "the change journal does not keep the offsets",
 };

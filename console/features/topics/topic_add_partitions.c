@@ -90,6 +90,5 @@ const struct action_ops action_topic_grow = {
     .verify = verify,
     .outcome.state_label = "topic",
     .outcome.failed = "Adding partitions failed",
-    .outcome.api = "CreatePartitions",
     .replay.irreversible = "partitions cannot be removed",
 };

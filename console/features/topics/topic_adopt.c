@@ -384,7 +384,6 @@ const struct action_ops action_topic_adopt = {
     .outcome.state_label = "topics",
     .outcome.done = format_success,
     .outcome.failed = "Adoption failed",
-    .outcome.api = "AdoptTopic",
     .outcome.unknown = "Repeat the command, which adopts the topics that are left.",
     .replay.irreversible = "the strays become the topics' replicas",
     .replay.checks_topic_ids = true,

@@ -215,6 +215,5 @@ const struct action_ops action_topic_create = {
     .verify = verify,
     .outcome.state_label = "topic",
     .outcome.failed = "Topic creation failed",
-    .outcome.api = "CreateTopics",
     .replay.irreversible = "the topic may already hold records; remove it with `topic delete`",
 };

@@ -151,7 +151,6 @@ const struct action_ops action_topic_delete = {
     .verify = verify,
     .outcome.state_label = "topic",
     .outcome.failed = "Deletion failed",
-    .outcome.api = "DeleteTopics",
     .replay.lasting_effect = "the failure of any writes while the topic was deleted",
     .replay.undo = undo,
     .arguments = {action_spec_set_topic},

@@ -197,7 +197,6 @@ const struct action_ops action_topic_purge = {
     .advance = await_brokers,
     .verify = verify,
     .outcome.state_label = "topic",
-    .outcome.api = "AlterDeletedTopic",
     .replay.checks_topic_ids = true,
     .replay.irreversible = "erased records cannot be restored",
 };

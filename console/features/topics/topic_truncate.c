@@ -323,7 +323,6 @@ const struct action_ops action_topic_truncate = {
     .verify = verify,
     .outcome.state_label = "log",
     .outcome.failed = "Truncation failed",
-    .outcome.api = "DeleteRecords",
     .outcome.unknown =
         "The leaders may have deleted the records, and may be waiting for a follower. "
         "Repeating the command with the same offset or time is safe.",

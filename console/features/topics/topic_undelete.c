@@ -255,7 +255,6 @@ const struct action_ops action_topic_undelete = {
     .can_validate = true,
     .verify = verify,
     .outcome.state_label = "topic",
-    .outcome.api = "AlterDeletedTopic",
     .replay.irreversible = "use `topic delete` instead",
     .replay.checks_topic_ids = true,
 };
