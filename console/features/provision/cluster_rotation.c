@@ -396,30 +396,3 @@ void cluster_rotation_print(const struct options *o, const struct cluster_dir *d
         puts("With --exec, that command also sets up the hosts, and runs the remaining stages.");
     }
 }
-
-void cluster_rotation_advise_removal(const struct target *target, int32_t id, const char *host,
-                                     char message[TEXT_MAX])
-{
-    if (target->standard_apis) {
-        return;
-    }
-    LOCAL_ADMIN(admin, target, REQUEST_TIMEOUT_MS);
-    const struct describe_statistics_response *response =
-        admin_describe_statistics(admin, STATISTICS_BROKER)->response;
-    if (response->broker == NULL ||
-        numbers_find(response->broker->numbers, NUMBERS_CREDENTIALS_VERSION) <= 0) {
-        return; /* The node is not from `cluster init`. */
-    }
-    struct credentials_summary summary =
-        numbers_read_credentials(response->broker->numbers, admin.arena);
-    const struct credentials_host *listed =
-        ARRAY_FIND(each, summary.hosts, summary.host_count, each->node_id == id);
-    if (listed != NULL || id >= summary.next_node_id) {
-        const char *name = ADVICE_NAME(listed != NULL ? listed->name : text_or(host, "HOST"));
-        text_add(message, " Its files still log in as a super user");
-        advice_add(message,
-                   ", until you set up the other hosts after: barnabas cluster init --remove-host "
-                   "%s --confirm %s --out DIR",
-                   name, name);
-    }
-}

@@ -21,7 +21,3 @@ const char *cluster_rotation_describe(enum rotation_stage stage);
 /* Prints the stage and the operator's next steps, if a rotation is in progress or has just ended.
  */
 void cluster_rotation_print(const struct options *o, const struct cluster_dir *dir);
-/* Appends to `message` how to revoke the files of the retired node `id`, if the cluster is from
- * `cluster init` and may still accept them. `host` is its advertised host, or NULL. */
-void cluster_rotation_advise_removal(const struct target *target, int32_t id, const char *host,
-                                     char message[TEXT_MAX]);

@@ -6,14 +6,17 @@
  * Failure modes: the first step that fails ends the command. Each step depends only on what the
  * cluster shows, so the same command continues, also for another operator. The mark stays if the
  * node may be about to stop, and that command takes it over. */
+#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/list_deleted_topics.h"
+#include "common/wire/statistics.h"
+#include "console/base/advice.h"
 #include "console/base/clock.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
 #include "console/core/health/voters.h"
+#include "console/core/poller/responses/numbers.h"
 #include "console/features/brokers/kinds.h"
-#include "console/features/provision/cluster_rotation.h"
 #include "console/features/quorum/kinds.h"
 #include "console/features/restart/commands.h"
 #include "console/features/restart/node_watch.h"
@@ -251,6 +254,36 @@ static void print_steps(const struct retirement *r)
     fflush(stdout);
 }
 
+/* Appends to `message` how to revoke the files of the retired node `id`, if the cluster is from
+ * `cluster init` and may still accept them. `host` is its advertised host, or NULL. */
+static void advise_removal(const struct target *target, int32_t id, const char *host,
+                           char message[TEXT_MAX])
+{
+    enum { REQUEST_TIMEOUT_MS = 20000 };
+    if (target->standard_apis) {
+        return;
+    }
+    LOCAL_ADMIN(admin, target, REQUEST_TIMEOUT_MS);
+    const struct describe_statistics_response *response =
+        admin_describe_statistics(admin, STATISTICS_BROKER)->response;
+    if (response->broker == NULL ||
+        numbers_find(response->broker->numbers, NUMBERS_CREDENTIALS_VERSION) <= 0) {
+        return; /* The node is not from `cluster init`. */
+    }
+    struct credentials_summary summary =
+        numbers_read_credentials(response->broker->numbers, admin.arena);
+    const struct credentials_host *listed =
+        ARRAY_FIND(each, summary.hosts, summary.host_count, each->node_id == id);
+    if (listed != NULL || id >= summary.next_node_id) {
+        const char *name = ADVICE_NAME(listed != NULL ? listed->name : text_or(host, "HOST"));
+        text_add(message, " Its files still log in as a super user");
+        advice_add(message,
+                   ", until you set up the other hosts after: barnabas cluster init --remove-host "
+                   "%s --confirm %s --out DIR",
+                   name, name);
+    }
+}
+
 static int retire(struct retirement *r)
 {
     const struct options *o = r->options;
@@ -296,7 +329,7 @@ static int retire(struct retirement *r)
                     : "node %s is not retired; correct the cause above, and repeat the command",
                 r->id);
     if (status == RUN_ACTION_DONE) {
-        cluster_rotation_advise_removal(&o->target, r->node.id, r->node.host, r->message);
+        advise_removal(&o->target, r->node.id, r->node.host, r->message);
     }
     return status;
 }
