@@ -225,6 +225,9 @@ static void test_results_of_several_brokers(void **state)
             }
         }
         assert_int_equal(action.result, cases[i].result);
+        /* No later poll makes it send again, although the level has not changed. */
+        bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + 2 * ACTION_VERIFY_TIMEOUT_MS);
+        assert_int_equal(action.state, ACTION_OUTCOME);
         action_free(&action);
         set_up(state);
     }
@@ -281,6 +284,22 @@ static void test_kafka_command_is_never_shortened(void **state)
     mem_free(command);
 }
 
+static void test_advice_names_the_unsupported_api(void **state)
+{
+    (void)state;
+    struct admin_request r;
+    confirm();
+    poll_level(1, AFTER_MS);
+    admin_request_start(&r, NULL, &action, false, deliver, &action);
+    action_sent(&action);
+    FOR_EACH(request, requests, ARRAY_LENGTH(requests)) {
+        request->done(request->ctx, &(struct client_result){.error = ERR_UNSUPPORTED,
+                                                            .error_message = "too old",
+                                                            .not_sent = true});
+    }
+    assert_string_equal(action.advice, "The broker does not support DescribeCluster.");
+}
+
 /* Otherwise a change could be recorded, but not undone, or undone by another kind. */
 static void test_features_list_each_name_once(void **state)
 {
@@ -309,6 +328,7 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_failed_query_sends_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_query_outlives_its_action, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_results_of_several_brokers, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_advice_names_the_unsupported_api, set_up, tear_down),
         cmocka_unit_test(test_shell_words),
         cmocka_unit_test(test_features_list_each_name_once),
         cmocka_unit_test_setup_teardown(test_kafka_command_is_never_shortened, set_up, tear_down),
