@@ -24,7 +24,7 @@
 #include "console/features/backups/kinds.h"
 #include "console/features/backups/restore_cluster.h"
 #include "console/features/backups/restore_effects.h"
-#include "console/features/settings/config_list.h"
+#include "console/features/settings/settings.h"
 
 struct backup_spec {
     struct restore_options options;

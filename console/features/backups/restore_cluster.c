@@ -6,7 +6,7 @@
 #include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/undo.h"
-#include "console/features/security/alter_security.h"
+#include "console/features/security/security.h"
 
 /* The names of rows start with their kind, as those of security entries do. */
 #define BLOCK_ROW   "block "

@@ -3,7 +3,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/storage/dir_contents.h"
-#include "console/features/settings/config_list.h"
+#include "console/features/settings/settings.h"
 
 static void add_effect(struct action_plan *plan, const char *text)
 {

@@ -2,8 +2,8 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/brokers/kinds.h"
-#include "console/features/partitions/rebalance.h"
-#include "console/features/topics/held_topics.h"
+#include "console/features/partitions/partitions.h"
+#include "console/features/topics/topics.h"
 
 static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, struct err_text *text)

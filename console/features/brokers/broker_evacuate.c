@@ -13,7 +13,7 @@
 #include "console/core/snapshot/leader_map.h"
 #include "console/features/brokers/evacuation.h"
 #include "console/features/brokers/kinds.h"
-#include "console/features/partitions/partition_replay.h"
+#include "console/features/partitions/partitions.h"
 
 struct leader_counts {
     const struct model *m;

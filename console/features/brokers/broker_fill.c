@@ -2,7 +2,7 @@
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/features/brokers/kinds.h"
-#include "console/features/partitions/rebalance.h"
+#include "console/features/partitions/partitions.h"
 
 static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, struct err_text *text)

@@ -7,7 +7,7 @@
 #include "console/core/snapshot/healing.h"
 #include "console/features/brokers/evacuation.h"
 #include "console/features/brokers/kinds.h"
-#include "console/features/partitions/rebalance.h"
+#include "console/features/partitions/partitions.h"
 
 /* The journal does not know if the evacuation was ended from another machine. */
 static bool is_still_reordered(const struct action_row *row, const struct model *m)

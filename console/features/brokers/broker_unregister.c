@@ -5,7 +5,7 @@
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/features/brokers/kinds.h"
-#include "console/features/topics/held_topics.h"
+#include "console/features/topics/topics.h"
 
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)

@@ -12,7 +12,7 @@
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/brokers/kinds.h"
-#include "console/features/partitions/partition_replay.h"
+#include "console/features/partitions/partitions.h"
 
 static enum healing_operation operation_of(const struct action_spec *spec)
 {

@@ -9,7 +9,7 @@
 #include "console/core/change_journal/change_list.h"
 #include "console/features/changes/commands.h"
 #include "console/features/changes/screens.h"
-#include "console/features/restart/commands.h"
+#include "console/features/restart/restart.h"
 
 static void print_list(const struct change_list *h)
 {

@@ -8,7 +8,7 @@
 #include "console/features/changes/commands.h"
 #include "console/features/changes/kinds.h"
 #include "console/features/changes/screens.h"
-#include "console/features/restart/commands.h"
+#include "console/features/restart/restart.h"
 
 static const struct command_noun nouns[] = {
     {"change", "undo or continue changes", .position = 70},

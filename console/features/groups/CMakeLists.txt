@@ -1,1 +1,1 @@
-feature(USES feature_records feature_settings feature_topics regex)
+feature(USES feature_records feature_topics regex)

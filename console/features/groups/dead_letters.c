@@ -10,8 +10,7 @@
 #include "console/client/admin/configs.h"
 #include "console/client/admin/topics.h"
 #include "console/core/engine/action_ops.h"
-#include "console/features/records/scan/range_scan.h"
-#include "console/features/records/scan/record_producer.h"
+#include "console/features/records/records.h"
 
 enum {
     SOURCE_HEADERS = 4,

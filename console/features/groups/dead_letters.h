@@ -6,8 +6,7 @@
  * markers and aborted records are not copied, because a copy would make aborted data visible. */
 #pragma once
 
-#include "console/features/records/scan/query.h"
-#include "console/features/records/scan/topic_limits.h"
+#include "console/features/records/records.h"
 
 struct action_host;
 struct action_query;

@@ -8,7 +8,7 @@
 #include "console/core/snapshot/topology.h"
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/kinds.h"
-#include "console/features/topics/bulk_delete.h"
+#include "console/features/topics/topics.h"
 
 static enum err resolve_deletion(struct action_spec *spec, UNUSED const struct model *m,
                                  UNUSED struct err_text *text)

@@ -2,9 +2,9 @@
 
 #include "console/core/engine/intent.h"
 #include "console/core/snapshot/healing.h"
-#include "console/features/brokers/evacuation.h"
+#include "console/features/brokers/brokers.h"
 #include "console/features/healing/kinds.h"
-#include "console/features/partitions/rebalance.h"
+#include "console/features/partitions/partitions.h"
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];
 

@@ -5,7 +5,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/features/manifest/manifest.h"
 #include "console/features/manifest/service_topics.h"
-#include "console/features/security/policy_preview.h"
+#include "console/features/security/security.h"
 
 /* A row is named "topic NAME", "config TOPIC KEY", "default KEY", or like its ACL, quota or
  * partition. */

@@ -9,11 +9,9 @@
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/state_topics.h"
 #include "console/features/manifest/apply.h"
-#include "console/features/partitions/rebalance.h"
-#include "console/features/security/alter_security.h"
-#include "console/features/security/policy_preview.h"
-#include "console/features/settings/alter_configs.h"
-#include "console/features/settings/config_lookup.h"
+#include "console/features/partitions/partitions.h"
+#include "console/features/security/security.h"
+#include "console/features/settings/settings.h"
 
 enum { BATCH_ROWS = 500 };
 

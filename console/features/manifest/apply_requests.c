@@ -9,7 +9,7 @@
 #include "console/client/admin/topics.h"
 #include "console/core/engine/partition_requests.h"
 #include "console/features/manifest/apply.h"
-#include "console/features/security/alter_security.h"
+#include "console/features/security/security.h"
 
 /* Kafka's controller refuses a request that takes more than 10,000 metadata records. */
 enum { RECORDS_PER_REQUEST = 1000, ASSUMED_PARTITIONS = 10 };

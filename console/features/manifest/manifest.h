@@ -4,7 +4,7 @@
 #pragma once
 
 #include "console/core/snapshot/security.h"
-#include "console/features/settings/config_list.h"
+#include "console/features/settings/settings.h"
 
 struct manifest_config {
     struct config_change change;

@@ -1,1 +1,1 @@
-feature(FOLDERS copy copy/groups USES feature_topics feature_settings)
+feature(FOLDERS copy copy/groups USES feature_records feature_settings feature_topics)

@@ -7,8 +7,8 @@
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
 #include "console/features/mirror/commands.h"
-#include "console/features/records/commands.h"
-#include "console/features/settings/config_list.h"
+#include "console/features/records/records.h"
+#include "console/features/settings/settings.h"
 
 enum { WAIT_MS = 100, DEFAULT_FIRST_COPY_RATE = 100000000 };
 

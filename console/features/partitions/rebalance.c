@@ -5,7 +5,7 @@
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/prediction/planning.h"
 #include "console/core/snapshot/healing.h"
-#include "console/features/topics/held_topics.h"
+#include "console/features/topics/topics.h"
 
 /* The detail of a row that copies nothing, although its new assignment has other brokers. */
 static const char cancellation[] = "cancels its reassignment";

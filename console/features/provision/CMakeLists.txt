@@ -1,1 +1,1 @@
-feature(USES feature_restart credentials LINKS PkgConfig::OPENSSL)
+feature(USES feature_restart feature_security credentials LINKS PkgConfig::OPENSSL)

@@ -15,7 +15,7 @@
 #include "console/features/provision/cluster_rotation.h"
 #include "console/features/provision/commands.h"
 #include "console/features/provision/helm_release.h"
-#include "console/features/restart/restart_command.h"
+#include "console/features/restart/restart.h"
 
 enum { CONTEXT_NAME_MAX = 48 }; /* The console of 0.13.0 shortens longer section names. */
 

@@ -5,7 +5,7 @@
 #include "common/base/runbooks.h"
 #include "console/features/provision/cluster_rotation.h"
 #include "console/features/provision/commands.h"
-#include "console/features/restart/restart_command.h"
+#include "console/features/restart/restart.h"
 
 enum { DEFAULT_NODE_TIMEOUT_MS = 600000 };
 

@@ -2,7 +2,7 @@
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
 #include "console/features/provision/commands.h"
-#include "console/features/restart/commands.h"
+#include "console/features/restart/restart.h"
 
 #define OPTION_OUT "out", 0, "DIR", "the directory for the files", .position = 330
 

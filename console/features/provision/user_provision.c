@@ -25,7 +25,7 @@
 #include "console/core/snapshot/security.h"
 #include "console/features/provision/commands.h"
 #include "console/features/provision/random_text.h"
-#include "console/features/security/kinds.h"
+#include "console/features/security/security.h"
 
 enum { NAME_MAX_BYTES = 100, LOGIN_ATTEMPTS = 20, LOGIN_RETRY_MS = 250 };
 

@@ -1,1 +1,1 @@
-feature(USES feature_topics)
+feature(USES feature_brokers feature_quorum feature_topics)

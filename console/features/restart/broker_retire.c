@@ -16,12 +16,12 @@
 #include "console/core/app/action_steps.h"
 #include "console/core/health/voters.h"
 #include "console/core/poller/responses/numbers.h"
-#include "console/features/brokers/kinds.h"
-#include "console/features/quorum/kinds.h"
+#include "console/features/brokers/brokers.h"
+#include "console/features/quorum/quorum.h"
 #include "console/features/restart/commands.h"
 #include "console/features/restart/node_watch.h"
 #include "console/features/restart/restart_command.h"
-#include "console/features/topics/held_topics.h"
+#include "console/features/topics/topics.h"
 
 enum { DEFAULT_NODE_TIMEOUT_MS = 600000, ELECTION_MS = 30000, REPORT_INTERVAL_MS = 30000 };
 

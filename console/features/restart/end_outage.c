@@ -5,7 +5,7 @@
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
 #include "console/core/change_journal/change_journal.h"
-#include "console/features/brokers/kinds.h"
+#include "console/features/brokers/brokers.h"
 #include "console/features/restart/abandoned_outage.h"
 
 static bool remove_mark(const struct options *o, const struct model *m,

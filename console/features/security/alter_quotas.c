@@ -2,7 +2,7 @@
 #include "console/core/engine/kafka_command.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/security_internal.h"
-#include "console/features/settings/config_list.h"
+#include "console/features/settings/settings.h"
 
 static void add_title(struct action_plan *plan, enum security_verb verb,
                       const struct security_entry *e)

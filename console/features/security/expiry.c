@@ -4,7 +4,6 @@
 #include "console/core/app/output/listing.h"
 #include "console/core/term/column.h"
 #include "console/features/security/screens.h"
-#include "console/features/security/security.h"
 
 /* The number in the id of a token's row. A certificate's is its broker, or MODEL_NO_BROKER. */
 enum { TOKEN_ROW = MODEL_NO_BROKER - 1 };

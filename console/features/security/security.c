@@ -1,5 +1,3 @@
-#include "console/features/security/security.h"
-
 #include "console/base/json_strings.h"
 #include "console/core/app/output/csv_output.h"
 #include "console/core/app/output/json_output.h"

@@ -1,22 +1,6 @@
-/* The views of the Security tab: users, ACLs, quotas and the explanation of a request. */
+/* What other features may use of this one. */
 #pragma once
 
-#include "console/core/text/acl_explanation.h"
-#include "console/core/text/security_syntax.h"
-#include "console/core/views/view.h"
-
-/* The members of view_ops that all views of the tab share. */
-#define SECURITY_VIEW                                                                              \
-    .join_command = security_view_command, .exit_status = security_exit_status, .head_rows = INT_MAX
-
-/* Returns 3 if the list could not be read, 1 if the explained request is denied, and else 0. */
-int security_exit_status(const struct view *v);
-/* Validates a listing or explain command and joins it into `line`, for view_target.command. Returns
- * false and sets `text` if it is invalid. */
-bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
-                           struct err_text *text);
-/* Returns the explanation that a loaded view shows, or NULL if it is a list. */
-const struct acl_explanation *security_view_explanation(const struct view *v);
-
-/* Draws the panels about the selected row. */
-view_pane security_pane;
+#include "console/features/security/alter_security.h"
+#include "console/features/security/kinds.h"
+#include "console/features/security/policy_preview.h"

@@ -5,7 +5,6 @@
 #include "console/core/views/pane.h"
 #include "console/core/views/short_names.h"
 #include "console/features/security/screens.h"
-#include "console/features/security/security.h"
 
 enum { SIDE_BY_SIDE_COLUMNS = 130 };
 

@@ -5,7 +5,7 @@
 #include "console/core/ui/ui_internal.h"
 #include "console/core/views/screens.h"
 #include "console/core/views/view.h"
-#include "console/features/records/commands/record_options.h"
+#include "console/features/records/records.h"
 #include "console/features/set_aside/kinds.h"
 #include "console/features/set_aside/screens.h"
 

@@ -8,7 +8,7 @@
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/state_topics.h"
 #include "console/core/text/shared_options.h"
-#include "console/features/settings/config_list.h"
+#include "console/features/settings/settings.h"
 #include "console/features/topics/commands.h"
 #include "console/features/topics/kinds.h"
 

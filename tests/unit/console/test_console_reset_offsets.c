@@ -435,6 +435,7 @@ static void test_request_and_responses(void **state)
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
     send(&r);
     sent.done(sent.ctx, &(struct client_result){.error = ERR_BUSY,
+                                                .error_message = "no coordinator",
                                                 .kafka_error = KAFKA_COORDINATOR_NOT_AVAILABLE});
     /* If FindCoordinator fails, the result must carry its Kafka error code rather than a network
      * error. */
