@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "console/core/app/output/print_view_once.h"
+#include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/text/causes.h"
