@@ -7,7 +7,7 @@ from call_graph import file_graph
 from source_tree import Finding, line_of
 
 INCLUDE = re.compile(r'#[ \t]*include[ \t]+"([^"\n]+)"')
-VIEW_TEST = re.compile(r"(?:[=!]= &view_|[=!]= VIEW_|case VIEW_)(\w+)")
+VIEW_TEST = re.compile(r"[=!]= &view_(\w+)")
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
 # The subfolders or files of these folders are layers, lowest first. Their other files are above all layers.

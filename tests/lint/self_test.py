@@ -99,7 +99,7 @@ class LintTest(unittest.TestCase):
                          [("console/core/ui/dialog.c", line) for line in (1, 2, 3)])
 
     def test_view_identity(self):
-        text = "ops == &view_topics;\nv->id != VIEW_TOPICS;\ncase VIEW_GROUPS:\nid = VIEW_GROUPS;\n"
+        text = "ops == &view_topics;\nv->ops != &view_topics;\nops == &view_groups;\nops = &view_groups;\n"
         self.write("console/core/ui/keys.c", text)
         self.write("console/core/ui/topics.c", text + "const struct view_ops view_topics = {0};\n")
         self.assertEqual(sorted((path, line) for rule, path, line in self.found() if rule == "view-identity"),

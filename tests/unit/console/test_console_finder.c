@@ -6,11 +6,13 @@
 #include <cmocka.h>
 
 #include "console/core/change_journal/change_journal.h"
+#include "console/core/feature.h"
 #include "console/core/model/derive.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/timeline.h"
 #include "console/core/term/screen.h"
 #include "console/core/text/name_match.h"
+#include "console/core/views/screens.h"
 #include "console/features/brokers/screens.h"
 #include "console/features/changes/screens.h"
 #include "console/features/clients/screens.h"
@@ -251,6 +253,23 @@ static void choose_view(const struct view_ops *ops)
     fail_msg("no command opens the view %s", ops->name);
 }
 
+/* Views name each other by strings, which the compiler cannot check. view_named() asserts. */
+static void test_every_link_leads_to_one_view(UNUSED void **state)
+{
+    FOR_EACH_VIEW(ops) {
+        assert_ptr_equal(view_named(ops->name), ops);
+        const char *const links[] = {ops->tab, ops->opens, ops->below_details};
+        FOR_EACH(name, links, ARRAY_LENGTH(links)) {
+            assert_true(*name == NULL || view_named(*name) != NULL);
+        }
+    }
+    FEATURES_EACH(screens, screens) {
+        for (auto x = screens->extensions; x != NULL && *x != NULL; x++) {
+            assert_true((*x)->view == NULL || view_named((*x)->view) != NULL);
+        }
+    }
+}
+
 static void test_every_view_before_the_first_snapshot(UNUSED void **state)
 {
     FOR_EACH_VIEW(ops)
@@ -348,6 +367,7 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_a_name_that_does_not_fit_leaves_no_default, start,
                                         stop),
         cmocka_unit_test_setup_teardown(test_the_best_of_many_names_is_kept, start, stop),
+        cmocka_unit_test_setup_teardown(test_every_link_leads_to_one_view, start, stop),
         cmocka_unit_test_setup_teardown(test_every_view_before_the_first_snapshot, start, stop),
         cmocka_unit_test_setup_teardown(test_every_view_is_reached, start, stop),
     };
