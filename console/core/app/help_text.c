@@ -233,8 +233,7 @@ static void man_screens(struct bytes *to)
              "partition screens also use "
              "DescribeStatistics of barnabasd (DESCRIBE on the cluster and on topics), and a "
              "partition's keys are read with Fetch (READ on the topic).");
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         LOCAL_BYTES(needs);
         for (int part = 0; part < MODEL_PART_COUNT; part++) {
             if (((ops->parts | ops->optional_parts) >> part & 1) != 0) {

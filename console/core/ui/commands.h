@@ -1,5 +1,5 @@
-/* The keys and prompt commands of the interactive console, grouped by the file that defines them.
- */
+/* What the keys and commands of the interactive console do, for the core and for features. The
+ * declarations are grouped by the file that defines them. */
 #pragma once
 
 #include "console/core/ui/ui.h"
@@ -41,6 +41,15 @@ void prompt_commands_refresh(struct ui *ui, const struct command_call *call);
 void prompt_commands_help(struct ui *ui, const struct command_call *call);
 void prompt_commands_quit(struct ui *ui, const struct command_call *call);
 
+/* Opens view `to` on top of the current one. Does nothing if `to` is a cluster-wide view, such as
+ * the broker list, that is already showing. */
+void view_stack_push(struct ui *ui, const struct view_target *to);
+/* Opens a view without restricting it to one topic, group or broker. */
+void view_stack_open(struct ui *ui, const struct view_ops *ops);
+/* Opens the detail view for the selected table row. */
+void view_stack_open_selected(struct ui *ui);
+/* Returns to the previous view, if there is one. */
+void view_stack_pop(struct ui *ui);
 /* Opens a view, or shows a message if that view is unavailable during playback. */
 void view_stack_open_target(struct ui *ui, const struct view_target *to);
 
@@ -48,3 +57,18 @@ void view_stack_open_target(struct ui *ui, const struct view_target *to);
  * after showing a message if there is neither. */
 bool prompt_commands_resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
                                   int32_t *partition);
+
+/* A command line split at its spaces, except within single or double quotes. The first two words
+ * are "" if they are missing. */
+struct command_words {
+    char copy[PROMPT_MAX_BYTES + 1];
+    const char *words[COMMANDS_MAX_WORDS + 1];
+    int count;
+    bool is_truncated; /* The line has more words than fit. */
+};
+
+/* Returns `word`, or a quoted copy in `arena` if command_split() would change it. */
+const char *command_quote(struct arena *arena, const char *word);
+/* Opens the `:` prompt, prefilled with `text`. */
+void command_open_prompt(struct ui *ui, const char *text);
+void command_run(struct ui *ui, const char *text);

@@ -1,19 +1,10 @@
 /* Functions shared by the files of the ui module. */
 #pragma once
 
-#include "console/core/ui/ui.h"
+#include "console/core/ui/commands.h"
 
-/* Opens view `to` on top of the current one. Does nothing if `to` is a cluster-wide view, such as
- * the broker list, that is already showing. */
-void view_stack_push(struct ui *ui, const struct view_target *to);
 /* Like view_stack_push, and closes the current view. */
 void view_stack_replace(struct ui *ui, const struct view_target *to);
-/* Opens a view without restricting it to one topic, group or broker. */
-void view_stack_open(struct ui *ui, const struct view_ops *ops);
-/* Opens the detail view for the selected table row. */
-void view_stack_open_selected(struct ui *ui);
-/* Returns to the previous view, if there is one. */
-void view_stack_pop(struct ui *ui);
 /* Handles Esc by doing the first of these that applies: return from the recording to live data,
  * clear the filter, or go back to the previous view. */
 void view_stack_back(struct ui *ui);
@@ -21,22 +12,9 @@ void view_stack_free(struct ui *ui);
 void view_stack_toggle_help(struct ui *ui);
 void view_stack_toggle_internal(struct ui *ui);
 
-/* A command line split at its spaces, except within single or double quotes. The first two words
- * are "" if they are missing. */
-struct command_words {
-    char copy[PROMPT_MAX_BYTES + 1];
-    const char *words[COMMANDS_MAX_WORDS + 1];
-    int count;
-    bool is_truncated; /* The line has more words than fit. */
-};
 void command_split(const char *text, struct command_words *out);
-/* Returns `word`, or a quoted copy in `arena` if command_split() would change it. */
-const char *command_quote(struct arena *arena, const char *word);
 /* Returns the verb of the command that opens the page of a "topic", a "broker" or another noun. */
 const char *command_page_verb(const char *noun);
-/* Opens the `:` prompt, prefilled with `text`. */
-void command_open_prompt(struct ui *ui, const char *text);
-void command_run(struct ui *ui, const char *text);
 /* Lists the completions for the `:` prompt. `ctx` is the struct ui. */
 void command_complete(const void *ctx, struct prompt_choices *choices);
 /* Draws the open prompt on `row` and its help above. Returns the first row used. */

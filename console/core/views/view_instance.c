@@ -97,15 +97,13 @@ static void remove_graphs(struct table *t)
 static void load_rows(struct view *v)
 {
     struct table *t = &v->table;
-    FOR_EACH_EXTENSION(x, v->ops, add_columns)
-    {
+    FOR_EACH_EXTENSION(x, v->ops, add_columns) {
         if (t->declared == v->ops->columns) {
             (*x)->add_columns(v);
         }
     }
     v->ops->load(v);
-    FOR_EACH_EXTENSION(x, v->ops, hides_row)
-    {
+    FOR_EACH_EXTENSION(x, v->ops, hides_row) {
         size_t count = 0;
         FOR_EACH(row, t->rows, t->row_count) {
             if (!(*x)->hides_row(v, row)) {
@@ -119,8 +117,7 @@ static void load_rows(struct view *v)
 bool view_find_problem(const struct view_ops *ops, const struct row *row, bool is_idle, char *out)
 {
     const struct view_extension *last = NULL;
-    FOR_EACH_EXTENSION(x, ops, find_problem)
-    {
+    FOR_EACH_EXTENSION(x, ops, find_problem) {
         if ((!is_idle || (*x)->affects_idle_rows) && (*x)->find_problem(row, NULL)) {
             last = *x;
         }
@@ -271,8 +268,7 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
 
 void view_extend_head(const struct view_ops *ops, const struct view *v, struct view_head *h)
 {
-    FOR_EACH_EXTENSION(x, ops, head)
-    {
+    FOR_EACH_EXTENSION(x, ops, head) {
         (*x)->head(v, h);
     }
 }

@@ -3,7 +3,6 @@
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/brokers/screens.h"
 

@@ -8,7 +8,6 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/term/column.h"
 #include "console/core/ui/commands.h"
-#include "console/core/ui/ui_internal.h"
 #include "console/core/views/view.h"
 #include "console/features/changes/screens.h"
 

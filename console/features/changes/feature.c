@@ -4,7 +4,6 @@
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/changes/commands.h"
 #include "console/features/changes/kinds.h"
 #include "console/features/changes/screens.h"

@@ -45,8 +45,7 @@ const struct view_extension connect_in_partitions = {"partitions", 20, .head = n
 static void add_users(const struct view *v, json_t *rows)
 {
     const struct model *m = v->model;
-    if (v->ops->rows != &object_partition || v->scope.topic == NULL ||
-        !(connect_is_polled(v->model))) {
+    if (v->ops->rows != &object_partition || v->scope.topic == NULL || !connect_is_polled(m)) {
         return;
     }
     json_auto_t *users = json_object();

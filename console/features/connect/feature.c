@@ -4,7 +4,6 @@
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/connect/connector_effects.h"
 #include "console/features/connect/facts.h"
 #include "console/features/connect/kinds.h"

@@ -3,7 +3,6 @@
 #include "console/core/text/shared_options.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/mirror/commands.h"
 #include "console/features/mirror/facts.h"
 #include "console/features/mirror/kinds.h"

@@ -2,7 +2,6 @@
 
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/ui/commands.h"
-#include "console/core/ui/ui_internal.h"
 #include "console/features/partitions/replicas.h"
 #include "console/features/partitions/screens.h"
 

@@ -2,7 +2,6 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/schemas/kinds.h"
 #include "console/features/schemas/registry_session.h"
 #include "console/features/schemas/screens.h"

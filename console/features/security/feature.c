@@ -7,7 +7,6 @@
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/security/commands.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/screens.h"

@@ -6,7 +6,6 @@
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/commands.h"
 #include "console/features/topics/kinds.h"

@@ -2,11 +2,10 @@
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/command.h"
 #include "console/core/text/command_completion.h"
+#include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/ui/ui_internal.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/transactions/kinds.h"
 #include "console/features/transactions/screens.h"
 

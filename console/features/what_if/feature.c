@@ -4,7 +4,6 @@
 #include "console/core/text/shared_options.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
-#include "console/core/views/view.h"
 #include "console/features/what_if/commands.h"
 #include "console/features/what_if/screens.h"
 

@@ -4,7 +4,7 @@
 #include "console/core/prediction/outage_report.h"
 #include "console/core/term/column.h"
 #include "console/core/text/outage_text.h"
-#include "console/core/ui/ui_internal.h"
+#include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 #include "console/features/transactions/transactions.h"
 #include "console/features/what_if/commands.h"

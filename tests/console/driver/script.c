@@ -267,8 +267,7 @@ static const char *check_file(const char *args)
 static void write_model(const struct model *m, FILE *to)
 {
     json_t *all = json_object();
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         if (ops->is_kept) {
             json_object_set_new(all, ops->name, json_document(m, &VIEW_TARGET(ops)));
         }

@@ -55,8 +55,7 @@ static void test_rows_are_complete(UNUSED void **state)
 
 static bool has_view(const char *name)
 {
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         if (str_equal(ops->name, name)) {
             return true;
         }

@@ -135,8 +135,7 @@ static bool expand_marker(struct document *d, const char *line)
     const struct named_table *other =
         ARRAY_FIND(t, others, ARRAY_LENGTH(others), str_equal(t->name, name));
     const struct field_table *listing = other != NULL ? other->fields : NULL;
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         const struct field_table *t = listing != NULL ? listing : table_of(ops);
         if (t != NULL && (t == listing || strcmp(ops->name, name) == 0)) {
             bytes_printf(&d->text, "| Field | Unit | Column | Meaning |\n|---|---|---|---|\n");
@@ -163,8 +162,7 @@ static void test_json_reference_is_current(void **state)
             is_generated = expand_marker(&d, line);
         }
     }
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         assert_true(table_of(ops) == NULL || find_described(&d, table_of(ops)) != NULL);
     }
     if (getenv("REGENERATE") != NULL) {
@@ -182,8 +180,7 @@ static void test_json_reference_is_current(void **state)
 static void test_every_column_has_a_source(void **state)
 {
     (void)state;
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         for (int i = 0; i < ops->column_count; i++) {
             struct column column = column_bind(ops->columns[i]);
             assert_true(column.field != NULL || column.value != NULL);

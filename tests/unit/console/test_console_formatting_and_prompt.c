@@ -262,8 +262,7 @@ static void test_json_holds_null_for_the_unknown(void **state)
     fclose(to);
     assert_non_null(strstr(text, "evil\\u001B[2Jname\xef\xbf\xbd"));
     free(text);
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         if (!ops->is_kept) {
             continue;
         }

@@ -470,8 +470,7 @@ static void test_every_completion_is_a_command(void **state)
     keys(":\033");
     int count = ui.prompt.choices.count;
     int kept_count = 0;
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         kept_count += ops->is_kept;
     }
     assert_true(count > kept_count);

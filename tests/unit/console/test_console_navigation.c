@@ -53,8 +53,7 @@ static void test_tab_bar_reaches_every_screen(void **state)
         text_add(visited, "%s ", ui_view(&ui)->ops->name);
         keys("\t");
     } while (ui_view(&ui)->ops != &view_overview);
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         bool is_visited = strstr(visited, TEXT_FORMAT(" %s ", ops->name)) != NULL;
         if (ops->is_kept || command_list_contains("self-healing backups changes", ops->name)) {
             /* The fixture has no Connect cluster. */

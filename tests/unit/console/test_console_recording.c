@@ -50,8 +50,7 @@ static char *render(const struct model *m)
     char *text = NULL;
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
-    FOR_EACH_VIEW(ops)
-    {
+    FOR_EACH_VIEW(ops) {
         if (!ops->is_kept) {
             continue;
         }

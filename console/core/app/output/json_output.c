@@ -147,8 +147,7 @@ json_t *json_of_rows(const struct model *m, struct view_target to)
                                   ? json_of_columns(&v->table, row)
                                   : json_of_struct(v->table.fields, m, row->owner, row->item));
     }
-    FOR_EACH_EXTENSION(x, v->ops, extend_json)
-    {
+    FOR_EACH_EXTENSION(x, v->ops, extend_json) {
         (*x)->extend_json(v, list);
     }
     view_free(v);

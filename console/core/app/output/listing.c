@@ -20,8 +20,7 @@ void listing_add_to_scope(struct view_poll *p)
         (void)timeline_format_selection(t->events.user, t->topic, t->group,
                                         p->scope->history_selection);
     }
-    FOR_EACH_EXTENSION(x, t->ops, poll)
-    {
+    FOR_EACH_EXTENSION(x, t->ops, poll) {
         (*x)->poll(p);
     }
     if (listing->poll != nullptr) {

@@ -116,20 +116,23 @@ static int load_last_snapshot(const struct options *options, const struct model 
     return *m == NULL ? 2 : 0;
 }
 
+/* Returns the highest status that the view or one of its extensions gives. */
 static int find_exit_status(const struct model *m, const struct view_target *target)
 {
-    int (*judge)(const struct view *v) = target->ops->exit_status;
-    FOR_EACH_EXTENSION(x, target->ops, exit_status)
-    {
-        ASSERT(judge == NULL);
-        judge = (*x)->exit_status;
+    const struct view_ops *ops = target->ops;
+    bool has_status = ops->exit_status != NULL;
+    FOR_EACH_EXTENSION(x, ops, exit_status) {
+        has_status = true;
     }
-    if (judge == NULL) {
+    if (!has_status) {
         return 0;
     }
     struct view *v = view_new(target);
     view_show(v, m);
-    int status = judge(v);
+    int status = ops->exit_status != NULL ? ops->exit_status(v) : 0;
+    FOR_EACH_EXTENSION(x, ops, exit_status) {
+        status = MAX(status, (*x)->exit_status(v));
+    }
     view_free(v);
     return status;
 }

@@ -1,7 +1,6 @@
 #include "console/core/engine/marked.h"
 #include "console/core/term/column.h"
 #include "console/core/ui/commands.h"
-#include "console/core/ui/ui_internal.h"
 #include "console/features/records/commands.h"
 #include "console/features/records/commands/record_options.h"
 #include "console/features/records/screens.h"
