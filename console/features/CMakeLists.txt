@@ -19,7 +19,3 @@ list(TRANSFORM features PREPEND feature_)
 module(console_feature_list USES ${features})
 add_library(console_features INTERFACE)
 target_link_libraries(console_features INTERFACE $<LINK_LIBRARY:WHOLE_ARCHIVE,console_feature_list>)
-
-# The core still calls into features, so the linker must read these libraries repeatedly.
-target_link_libraries(console_views INTERFACE ${features})
-set_property(TARGET console_views PROPERTY LINK_INTERFACE_MULTIPLICITY 5)
