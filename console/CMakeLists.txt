@@ -1,8 +1,22 @@
 # Each module depends only on those listed before it.
 module(console_base FOLDERS base USES base LINKS PkgConfig::JANSSON)
 module(console_feature FOLDERS core)
+
+# The rows of the snapshot's fields are generated from the declarations of its structs; see core/snapshot/field_row.h.
+file(GLOB_RECURSE declarations CONFIGURE_DEPENDS core/*.h features/*.h core/*fields.c features/*fields.c)
+list(APPEND declarations base/sparkline.h ../common/acl/acl.h ../common/base/disk_account.h ../common/base/disk_load.h)
+set(members ${PROJECT_BINARY_DIR}/generated/console/core/snapshot/members.h)
+add_custom_command(
+  OUTPUT ${members}
+  COMMAND ${Python3_EXECUTABLE} core/snapshot/generate_members.py ${members} ${declarations}
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
+  DEPENDS core/snapshot/generate_members.py ${declarations}
+  CODEGEN DEPENDS_EXPLICIT_ONLY
+  COMMENT "Generating the snapshot's field rows"
+  VERBATIM)
 module(console_snapshot FOLDERS core/snapshot core/snapshot/fields core/snapshot/groups core/snapshot/storage
   USES console_base console_feature acl sasl wire)
+target_sources(console_snapshot PRIVATE ${members})
 module(console_health FOLDERS core/health USES console_snapshot)
 module(console_prediction FOLDERS core/prediction USES console_health placement)
 module(console_text FOLDERS core/text USES console_prediction LINKS PkgConfig::JANSSON)

@@ -24,7 +24,6 @@ import checks_headers
 import checks_layering
 import checks_markdown
 import checks_settings
-import checks_snapshot_fields
 import checks_source_style
 import checks_terms
 from source_tree import Finding, Tree
@@ -70,7 +69,7 @@ class Exceptions:
 def run(root, build=None):
     tree = Tree(root, build)
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
-              + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS
+              + checks_settings.CHECKS + checks_markdown.CHECKS
               + checks_complexity.CHECKS + checks_determinism.CHECKS + checks_headers.CHECKS
               + checks_baseline_history.CHECKS + checks_terms.CHECKS + checks_audit.CHECKS
               + checks_features.CHECKS)

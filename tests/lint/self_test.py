@@ -201,14 +201,6 @@ class LintTest(unittest.TestCase):
         self.add("console/use.c", 'int b = settings_list(values, "mop").count;\n')
         self.expect(("setting-name", "console/use.c", 2))
 
-    def test_snapshot_fields(self):
-        tables = "console/core/snapshot/fields/a_fields.c"
-        self.write("console/core/snapshot/model.h", "struct a {\n    int id; /* b; */\n    const char *name;\n};\n")
-        for row, lines in (("{2, AT(name), FIELD_TEXT},", []), ("", [4]), ("{1, AT(name), FIELD_TEXT},", [3]),
-                           ("{2, AT(name), FIELD_NUMBER},", [3])):
-            self.write(tables, "#define OWNER struct a\n{1, AT(id), FIELD_NUMBER},\n%s\n#undef OWNER\n" % row)
-            self.expect(*[("field", tables, line) for line in lines])
-
     def test_extern(self):
         self.add("broker/high/high.c", "extern int somewhere;\n/* extern is a word here */\n")
         self.expect(("extern", "broker/high/high.c", 9))

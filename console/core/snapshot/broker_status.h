@@ -4,6 +4,7 @@
 #pragma once
 
 #include "console/base/text_format.h"
+#include "console/core/snapshot/field_row.h"
 #include "console/core/snapshot/storage/tiering.h"
 
 enum broker_traffic {
@@ -30,8 +31,8 @@ enum { SLOW_RESPONSE_MS = 1000 }; /* In addition to the network's round trip. */
 /* A leaky bucket that tells lasting slowness from a single pause, and keeps a warning steady while
  * the measurements vary. */
 struct slowness {
-    bool is_reported;
-    int64_t worst_ms; /* The worst recent measurement. */
+    bool is_reported ROW(1);
+    int64_t worst_ms ROW(2, FIELD_BOUNDED, .max = INT32_MAX); /* The worst recent measurement. */
     int64_t worst_at_ms;
     int64_t level_ms; /* Rises with the time spent slow, and falls half as fast. */
     int64_t measured_ms;
@@ -69,57 +70,71 @@ struct broker_counters;
 enum { BROKER_MAX_CLOCKS = 8 };
 
 struct broker_status {
-    int64_t response_us;      /* The round trip of the latest ApiVersions request. */
-    int64_t fastest_us;       /* The fastest such round trip, which approximates the network's. */
-    int64_t waiting_ms;       /* The age of the oldest unanswered request, or 0. */
-    int64_t read_ms;          /* When the broker last sent statistics, or 0. */
-    const char *version;      /* NULL if unknown. */
+    /* The round trip of the latest ApiVersions request. */
+    int64_t response_us ROW(1, FIELD_QUANTITY, MODEL_UNKNOWN);
+    /* The fastest such round trip, which approximates the network's. */
+    int64_t fastest_us ROW(0, INT64_MAX);
+    int64_t waiting_ms ROW(2, FIELD_QUANTITY); /* The age of the oldest unanswered request, or 0. */
+    int64_t read_ms ROW(3, FIELD_TIME);        /* When the broker last sent statistics, or 0. */
+    const char *version ROW(4, PUBLIC);        /* NULL if unknown. */
     bool commits_acks_one;    /* It answers acks=1 after the commit, if the topic allows that. */
-    bool has_only_kafka_apis; /* It lacks DescribeStatistics, or --standard-apis is set. */
-    int32_t metadata_version; /* As Apache Kafka reports it; otherwise 0. */
-    int64_t started_ms;       /* Unix time, or 0 if unknown. */
+    bool has_only_kafka_apis ROW(43); /* It lacks DescribeStatistics, or --standard-apis is set. */
+    /* As Apache Kafka reports it; otherwise 0. */
+    int32_t metadata_version ROW(44, FIELD_BOUNDED, .max = INT16_MAX);
+    int64_t started_ms ROW(5, FIELD_TIME); /* Unix time, or 0 if unknown. */
     /* The settings that take effect at the next restart, separated by ", ". NULL if unknown. */
-    const char *restart_settings;
-    int64_t restart_count;
-    enum broker_contact contact;
-    const char *connect_error; /* Why the console has no connection to the broker, or NULL. */
+    const char *restart_settings ROW(6, PUBLIC);
+    int64_t restart_count ROW(7, FIELD_QUANTITY, MODEL_UNKNOWN);
+    enum broker_contact contact ROW(40, FIELD_BOUNDED, .max = CONTACT_MISROUTED);
+    /* Why the console has no connection to the broker, or NULL. */
+    const char *connect_error ROW(41);
     /* For how long the broker has been seen without a committed metadata record, or 0. */
-    int64_t metadata_lag_ms;
-    int64_t bytes_in; /* This and the next four count from the broker's start. */
-    int64_t bytes_out;
-    int64_t console_bytes_out;
-    int64_t replication_bytes_in;
-    int64_t replication_bytes_out;
+    int64_t metadata_lag_ms ROW(42, FIELD_QUANTITY);
+    /* This and the next four count from the broker's start. */
+    int64_t bytes_in ROW(0, METRIC("kafka_server_brokertopicmetrics_bytesin_total"));
+    int64_t bytes_out ROW(0, METRIC("kafka_server_brokertopicmetrics_bytesout_total"));
+    int64_t console_bytes_out ROW(0, METRIC("barnabas_console_bytes_out_total"));
+    int64_t replication_bytes_in
+        ROW(0, METRIC("kafka_server_brokertopicmetrics_replicationbytesin_total"));
+    int64_t replication_bytes_out
+        ROW(0, METRIC("kafka_server_brokertopicmetrics_replicationbytesout_total"));
     /* Rates and latencies cover the last window_ms. A latency is MODEL_NONE if nothing happened. */
-    int64_t window_ms;
-    int64_t bytes_per_s[TRAFFIC_KINDS];
-    int64_t mean_us[LATENCY_KINDS];
-    int64_t p99_us[LATENCY_KINDS]; /* The upper bound of a histogram bucket. */
-    const char *full_dir;          /* A log directory that rejects writes, or NULL. */
-    const char *hung_dir;          /* A log directory whose disk does not respond, or NULL. */
-    struct slowness slowness[SLOWNESS_KINDS];
-    const char *slow_dir;   /* The log directory behind slowness[SLOW_DISK], or NULL. */
-    const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
-    int32_t slow_partition;
-    struct model_client_failure *client_failures; /* See clients.h. */
+    int64_t window_ms ROW(8, FIELD_QUANTITY, MODEL_UNKNOWN);
+    int64_t bytes_per_s[TRAFFIC_KINDS] ROW(9, FIELD_QUANTITY, MODEL_UNKNOWN);
+    int64_t mean_us[LATENCY_KINDS] ROW(10, FIELD_QUANTITY, MODEL_UNKNOWN);
+    /* The upper bound of a histogram bucket. */
+    int64_t p99_us[LATENCY_KINDS] ROW(11, FIELD_QUANTITY, MODEL_UNKNOWN);
+    const char *full_dir ROW(12, HASHED("dir")); /* A log directory that rejects writes, or NULL. */
+    /* A log directory whose disk does not respond, or NULL. */
+    const char *hung_dir ROW(17, HASHED("dir"));
+    struct slowness slowness[SLOWNESS_KINDS] ROW(13);
+    /* The log directory behind slowness[SLOW_DISK], or NULL. */
+    const char *slow_dir ROW(14, HASHED("dir"));
+    /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
+    const char *slow_topic ROW(15, TOPIC);
+    int32_t slow_partition ROW(16);
+    /* See clients.h. */
+    struct model_client_failure *client_failures ROW(33, .max = BROKER_MAX_CLIENT_FAILURES);
     int client_failure_count;
-    bool reports_client_failures;
-    struct tiering_failure remote_storage_failure;
-    enum tiering_skip tiering_skip;
+    bool reports_client_failures ROW(34);
+    struct tiering_failure remote_storage_failure ROW(18);
+    enum tiering_skip tiering_skip ROW(19, FIELD_BOUNDED, .max = TIERING_SKIP_ALWAYS);
     int64_t history_sequence; /* Of the broker's newest event. */
-    int64_t loss_count;       /* The losses of records that no operator has acknowledged. */
-    int64_t loss_ms;          /* The time and the description of the newest one, or 0 and NULL. */
-    const char *loss_text;
+    /* The losses of records that no operator has acknowledged. */
+    int64_t loss_count ROW(50, FIELD_BOUNDED, .max = INT32_MAX);
+    /* The time and the description of the newest one, or 0 and NULL. */
+    int64_t loss_ms ROW(51, FIELD_TIME);
+    const char *loss_text ROW(52);
     /* The ids of the nodes whose clocks the broker knows to be in doubt. */
-    int32_t doubted_clocks[BROKER_MAX_CLOCKS];
-    int32_t doubted_clock_count;
-    bool sees_diverged_metadata; /* The broker refuses nodes whose metadata has diverged. */
+    int32_t doubted_clocks[BROKER_MAX_CLOCKS] ROW(22);
+    int32_t doubted_clock_count ROW(23, FIELD_BOUNDED, .max = BROKER_MAX_CLOCKS);
+    bool sees_diverged_metadata ROW(24); /* The broker refuses nodes whose metadata has diverged. */
     int64_t behind_ms;           /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */
     struct broker_counters *counters;
     /* How long the broker has recently been unresponsive, or 0 if that is no reason for a warning.
      */
-    int64_t paused_ms;
+    int64_t paused_ms ROW(20, FIELD_BOUNDED, .max = PAUSE_WINDOW_MS);
     struct broker_pauses *pauses; /* May be NULL. Read it with broker_pauses_of(). */
     FACTS_ROOM(64);
 };
@@ -145,7 +160,7 @@ struct broker_counters {
     struct broker_sample middle; /* The start of the next window. */
     int64_t dirs_uptime_ms;
     int64_t pause_uptime_ms; /* The end of the last pause that the broker has reported. */
-    struct {
+    struct dir_syncs {
         int64_t count;
         int64_t sum_us;
     } syncs[BROKER_MAX_DIRS];

@@ -42,17 +42,17 @@ enum client_measure {
 
 /* Amounts per second, times 1000. They are MODEL_UNKNOWN until a broker has been polled twice. */
 struct client_rates {
-    int64_t milli[CLIENT_MEASURES];
+    int64_t milli[CLIENT_MEASURES] ROW(1);
 };
 
 /* A client's traffic on one partition. Only the bytes, of record batches, and the records are set.
  */
 struct client_partition {
-    const char *topic;
-    int32_t partition;
-    struct client_rates rates;
-    bool has_written; /* At any time since the broker began to count. */
-    bool has_read;
+    const char *topic ROW(1, FIELD_NAME, TOPIC);
+    int32_t partition ROW(2, FIELD_BOUNDED, .max = INT32_MAX);
+    struct client_rates rates ROW(3);
+    bool has_written ROW(4); /* At any time since the broker began to count. */
+    bool has_read ROW(5);
     /* These three are not recorded, and may be 0. */
     int64_t next_offset; /* The offset after those that it last fetched. */
     int64_t active_ms;   /* When it last wrote or read a record. */
@@ -61,67 +61,73 @@ struct client_partition {
 
 struct model_client {
     const char *key;  /* Identifies the client across snapshots. Set by clients_name(). */
-    const char *user; /* NULL for a group member (client_groups.h), which alone has `group`. */
+    /* NULL for a group member (client_groups.h), which alone has `group`. */
+    const char *user ROW(1, FIELD_NAME, HASHED("user"));
     const char *group;
-    const char *host;
+    const char *host ROW(2, FIELD_NAME, HASHED("host"));
     /* NULL for the clients of this user and host that the brokers do not count separately. */
-    const char *client_id;
-    const char *user_groups; /* From the OAuth token, for example "billing, sre", or NULL. */
-    const char *software;    /* For example "librdkafka 2.3.0", or NULL. */
-    enum client_kind kind;
-    bool is_truncated; /* The user or the client id is incomplete. */
-    int64_t connections;
-    int64_t active_ms;
-    const char *error; /* The name of the latest error, or NULL, with its API and time. */
-    const char *error_api;
-    int64_t error_ms;
-    struct client_rates rates;       /* The bytes are those of whole requests and responses. */
-    int64_t totals[CLIENT_MEASURES]; /* Since each broker began to count the client. */
+    const char *client_id ROW(3, HASHED("client"));
+    /* From the OAuth token, for example "billing, sre", or NULL. */
+    const char *user_groups ROW(17, HASHED("groups"));
+    const char *software ROW(4, HASHED("library")); /* For example "librdkafka 2.3.0", or NULL. */
+    enum client_kind kind ROW(5, FIELD_BOUNDED, .max = CLIENT_KINDS - 1);
+    bool is_truncated ROW(6); /* The user or the client id is incomplete. */
+    int64_t connections ROW(7);
+    int64_t active_ms ROW(8, FIELD_TIME);
+    /* The name of the latest error, or NULL, with its API and time. */
+    const char *error ROW(9, PUBLIC);
+    const char *error_api ROW(10, FIELD_NAME, PUBLIC);
+    int64_t error_ms ROW(11, FIELD_TIME);
+    struct client_rates rates ROW(12); /* The bytes are those of whole requests and responses. */
+    int64_t totals[CLIENT_MEASURES] ROW(13); /* Since each broker began to count the client. */
     /* What the client has measured itself (KIP-714), in thousandths. Valid unless reported_ms is 0.
      */
-    int64_t reported_milli[CLIENT_REPORTED_COUNT];
-    int64_t reported_ms;
-    struct client_partition *partitions; /* The busiest first. */
+    int64_t reported_milli[CLIENT_REPORTED_COUNT] ROW(15);
+    int64_t reported_ms ROW(16, FIELD_TIME);
+    struct client_partition *partitions ROW(14); /* The busiest first. */
     int partition_count;
 };
 
 /* A client, or several of one user and host, that dominates a busy broker. */
 struct client_flood {
-    int32_t broker;
-    const char *user;
-    const char *host;
-    const char *client_id;       /* NULL for several clients. */
-    enum client_measure measure; /* Requests, bytes in or bytes out. */
-    int64_t rate_milli;
-    int percent; /* Of the broker's traffic, without that of other brokers. */
+    int32_t broker ROW(1);
+    const char *user ROW(2, FIELD_NAME, HASHED("user"));
+    const char *host ROW(3, FIELD_NAME, HASHED("host"));
+    const char *client_id ROW(4, HASHED("client")); /* NULL for several clients. */
+    /* Requests, bytes in or bytes out. */
+    enum client_measure measure ROW(5, FIELD_BOUNDED, .max = CLIENT_BYTES_OUT);
+    int64_t rate_milli ROW(6);
+    /* Of the broker's traffic, without that of other brokers. */
+    int percent ROW(7, FIELD_BOUNDED, .max = 100);
 };
 
 struct model_clients {
-    struct model_client *items; /* By client_load(), the busiest first. */
+    struct model_client *items ROW(1); /* By client_load(), the busiest first. */
     int count;
-    int32_t brokers; /* The number of brokers whose clients are included. */
-    bool denied;     /* A broker requires DESCRIBE on the cluster. */
+    /* The number of brokers whose clients are included. */
+    int32_t brokers ROW(2, FIELD_BOUNDED, .max = INT32_MAX);
+    bool denied ROW(3); /* A broker requires DESCRIBE on the cluster. */
     /* The traffic that no item includes, and the number of clients that the console left out. */
-    struct client_rates omitted;
-    int64_t omitted_count;
-    struct client_flood *floods; /* At most one for each broker. */
+    struct client_rates omitted ROW(4);
+    int64_t omitted_count ROW(5);
+    struct client_flood *floods ROW(6); /* At most one for each broker. */
     int flood_count;
 };
 
 /* A part of a full event loop's time, as common/wire/schema/describe_statistics.msg defines it. No
  * string is NULL; `topic` is empty unless the share is a topic's, and `name` is the client id. */
 struct health_share {
-    enum loop_share_kind kind;
-    int percent;
-    const char *topic;
-    const char *name;
-    const char *user;
-    const char *host;
-    int client_count;
-    bool is_node;
-    int api_key;
-    int64_t per_second;
-    int64_t mean_bytes;
+    enum loop_share_kind kind ROW(1, FIELD_BOUNDED, .max = LOOP_SHARE_KINDS - 1);
+    int percent ROW(2, FIELD_BOUNDED, .max = 100);
+    const char *topic ROW(3, FIELD_NAME, TOPIC);
+    const char *name ROW(4, FIELD_NAME, HASHED("client"));
+    const char *user ROW(5, FIELD_NAME, HASHED("user"));
+    const char *host ROW(6, FIELD_NAME, HASHED("host"));
+    int client_count ROW(7, FIELD_BOUNDED, .max = INT16_MAX);
+    bool is_node ROW(8);
+    int api_key ROW(9, FIELD_BOUNDED, .max = INT16_MAX);
+    int64_t per_second ROW(10);
+    int64_t mean_bytes ROW(11);
 };
 
 enum { BROKER_MAX_CLIENT_FAILURES = 256 };
@@ -129,19 +135,20 @@ enum { BROKER_MAX_CLIENT_FAILURES = 256 };
 /* A recent failure of clients, as one broker reports it. The snapshot owns the strings, which are
  * NULL if unknown. Times are by the console's clock. */
 struct model_client_failure {
-    int32_t broker;
-    enum client_failure_kind kind;
-    enum client_failure_state state;
-    const char *user;
-    const char *host;
-    const char *client_id;
-    const char *object;
-    const char *error;
-    const char *detail;
-    bool is_shared; /* The strings describe only the latest of several different failures. */
-    int64_t count;
-    int64_t first_ms;
-    int64_t last_ms;
+    int32_t broker ROW(1);
+    enum client_failure_kind kind ROW(2, FIELD_BOUNDED, .max = CLIENT_FAILURE_KINDS - 1);
+    enum client_failure_state state ROW(3, FIELD_BOUNDED, .max = CLIENT_FAILURE_STATES - 1);
+    const char *user ROW(5, HASHED("user"));
+    const char *host ROW(6, HASHED("host"));
+    const char *client_id ROW(4, HASHED("client"));
+    const char *object ROW(7, HASHED("object"));
+    const char *error ROW(8, PUBLIC);
+    const char *detail ROW(9);
+    /* The strings describe only the latest of several different failures. */
+    bool is_shared ROW(10);
+    int64_t count ROW(11, FIELD_QUANTITY);
+    int64_t first_ms ROW(12, FIELD_TIME);
+    int64_t last_ms ROW(13, FIELD_TIME);
 };
 
 /* Returns m->clients, or an empty list. Never returns NULL. */

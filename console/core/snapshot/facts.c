@@ -44,9 +44,7 @@ static void add_facts(struct field_table *object, struct field_table *facts)
     }
     ASSERT(!object->is_prepared);
     size_t count = count_rows(facts);
-    /* A table that only adds output describes the object itself. */
-    bool has_members = ARRAY_ANY(f, facts->rows, count, f->kind != FIELD_DERIVED);
-    facts->offset_in_object = has_members ? take_room(object, facts->size) : 0;
+    facts->offset_in_object = facts->is_stored ? take_room(object, facts->size) : 0;
     FOR_EACH(f, facts->rows, count) {
         struct field row = *f;
         row.offset += (uint16_t)facts->offset_in_object;

@@ -1,13 +1,14 @@
 /* The facts that a feature adds to every snapshot.
  *
  * The cluster, each broker's status, and each topic, partition and group have room for the members
- * of features. A feature declares its members as a struct with a field table. At the start, the
+ * of features. A feature declares its members as a struct with a STORED_STRUCT. At the start, the
  * table's rows join those of the object, so they are initialized, copied, recorded, redacted and
  * printed like the object's own. A console without the feature skips their tags in a recording.
  *
  * The rows share their tags with the object and with all other features, and a tag that is used
  * twice stops the console at its start. A row follows the object's own rows in JSON and CSV, unless
- * it has `.after`. Its getter receives the object, and not the feature's struct. */
+ * it has `.after`. Its getter receives the object, and not the feature's struct, so a feature that
+ * only adds computed output gives a plain TABLE of the object. */
 #pragma once
 
 #include "console/core/snapshot/fields.h"

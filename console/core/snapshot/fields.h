@@ -1,6 +1,6 @@
-/* Describes every field of a snapshot in one table row (see fields/rows.h). The rows drive initial
- * values, model_copy(), recordings, redaction, columns, CSV, JSON and docs/json.md. tests/lint
- * reports a member that has no row. */
+/* Describes every field of a snapshot in one table row (see field_row.h and fields/rows.h). The
+ * rows drive initial values, model_copy(), recordings, redaction, columns, CSV, JSON and
+ * docs/json.md. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -100,6 +100,7 @@ struct field_table {
     size_t size;
     void *initial;                              /* Read it with fields_initial(). */
     const struct field *rows;                   /* In the order of JSON. The last is FIELD_END. */
+    bool is_stored;                             /* It has all members of its struct. */
     bool is_prepared;                           /* fields_initial() has set the rest. */
     const struct field *by_tag[FIELD_MAX_ROWS]; /* NULL for an unused tag. */
     int max_tag;

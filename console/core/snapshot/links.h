@@ -7,28 +7,30 @@
 #include "console/core/snapshot/model.h"
 
 struct model_link {
-    int32_t from;
-    int32_t to;
-    bool is_controller; /* The link leads to a controller listener. */
+    int32_t from ROW(1);
+    int32_t to ROW(2);
+    bool is_controller ROW(3); /* The link leads to a controller listener. */
     bool is_broken;     /* model_derive() sets this and the next. */
     bool is_peer_down;
     bool is_slow; /* It works, but replication lags only between its ends (follower_lag.h). */
-    enum link_state state;
-    const char *address;
-    const char *message;     /* The error, or NULL. */
-    int64_t probed_ms;       /* By the console's clock, or 0. */
-    int64_t round_trip_us;   /* This and the next may be MODEL_UNKNOWN. */
-    int64_t clock_offset_ms; /* How far the clock of `to` is ahead of that of `from`. */
+    enum link_state state ROW(5, FIELD_BOUNDED, .max = LINK_STATES - 1);
+    const char *address ROW(4, FIELD_NAME, HASHED("address"));
+    const char *message ROW(6);                  /* The error, or NULL. */
+    int64_t probed_ms ROW(7, FIELD_TIME);        /* By the console's clock, or 0. */
+    int64_t round_trip_us ROW(0, MODEL_UNKNOWN); /* This and the next may be MODEL_UNKNOWN. */
+    /* How far the clock of `to` is ahead of that of `from`. */
+    int64_t clock_offset_ms ROW(0, MODEL_UNKNOWN);
 };
 
 enum link_report_state { LINKS_UNREAD, LINKS_READ, LINKS_UNSUPPORTED, LINKS_DENIED, LINKS_FAILED };
 
 /* The links that start at one node. Both lists are empty unless the state is LINKS_READ. */
 struct link_report {
-    int32_t node;
-    enum link_report_state state;
-    int64_t started_ms;          /* When the node started, by the console's clock, or 0. */
-    struct model_link *problems; /* All links whose state is not LINK_OK. */
+    int32_t node ROW(1);
+    enum link_report_state state ROW(2, FIELD_BOUNDED, .max = LINKS_FAILED);
+    /* When the node started, by the console's clock, or 0. */
+    int64_t started_ms ROW(3, FIELD_TIME);
+    struct model_link *problems ROW(4); /* All links whose state is not LINK_OK. */
     int problem_count;
     struct model_link *working; /* Complete only with MODEL_LINKS. Not recorded. */
     int working_count;

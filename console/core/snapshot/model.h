@@ -12,13 +12,14 @@
  * Ordering: brokers are sorted by id, topics by name (internal topics last), groups by name and
  * partitions by index. Replicas are in assignment order, so the first is the preferred leader.
  *
- * Every field needs a row in one of the tables in fields/. */
+ * field_row.h explains ROW(), which says how a member is recorded. */
 #pragma once
 
 #include "common/base/uuid.h"
 #include "console/base/config_resource.h"
 #include "console/base/sentinels.h"
 #include "console/base/sparkline.h"
+#include "console/core/snapshot/field_row.h"
 
 enum { MODEL_NO_BROKER = -1, MODEL_DEFAULT_MAX_BYTES = 512 << 20 };
 
@@ -171,37 +172,41 @@ enum model_reason_id {
 };
 
 struct model_part {
-    enum model_state state;
-    int64_t read_ms;     /* Time of the last successful response, or 0. */
-    const char *error;   /* Why the latest request failed, or NULL. */
-    bool is_unsupported; /* That error is only that a broker lacks the API. */
+    enum model_state state ROW(1, FIELD_BOUNDED, .max = MODEL_UNAUTHORIZED);
+    int64_t read_ms ROW(2, FIELD_TIME); /* Time of the last successful response, or 0. */
+    const char *error ROW(3);           /* Why the latest request failed, or NULL. */
+    bool is_unsupported ROW(4);         /* That error is only that a broker lacks the API. */
 };
 
 /* A replica as DescribeLogDirs reports it. */
 struct model_dir_replica {
-    const char *topic;
-    int32_t partition;
-    bool is_future; /* This is the incomplete copy of a replica in another directory. */
-    int64_t size_bytes;
-    int64_t offset_lag;
+    const char *topic ROW(0, FIELD_NAME, TOPIC, OUTPUT("topic", TEXT, "topic", "The topic"));
+    int32_t partition ROW(0, OUTPUT("partition", ID, "partition", "The partition"));
+    /* This is the incomplete copy of a replica in another directory. */
+    bool is_future ROW(0, JSON("future", FLAG,
+                               "True for the incomplete copy of a replica in another directory"));
+    int64_t size_bytes ROW(0, OUTPUT("size_bytes", BYTES, "size", "The replica's size"));
+    int64_t offset_lag ROW(0, JSON("offset_lag", COUNT, "The lag that DescribeLogDirs reports"));
 };
 
 struct model_dir {
-    const char *path;
-    const char *error; /* The Kafka error name if the directory is offline, else NULL. */
-    int64_t size_bytes;
-    int64_t total_bytes;
-    int64_t usable_bytes;
-    int64_t replicas;
-    int64_t future; /* Future replicas, being moved here from another log directory. */
-    bool cordoned;  /* The directory receives no new replicas (KIP-1066). */
+    const char *path ROW(1, FIELD_NAME, HASHED("dir"));
+    /* The Kafka error name if the directory is offline, else NULL. */
+    const char *error ROW(2, PUBLIC);
+    int64_t size_bytes ROW(3);
+    int64_t total_bytes ROW(4);
+    int64_t usable_bytes ROW(5);
+    int64_t replicas ROW(6);
+    int64_t future ROW(7); /* Future replicas, being moved here from another log directory. */
+    bool cordoned ROW(8);  /* The directory receives no new replicas (KIP-1066). */
     /* The replicas, sorted by name (see dir_contents.h). NULL unless poll_scope.dir_contents asks
      * for them. They are not recorded. */
     struct model_dir_replica *contents;
     int content_count;
-    struct dir_integrity *integrity; /* See damage.h. NULL if the broker does not report it. */
-    struct disk_account *account;    /* Likewise. Read it with model_dir_account(). */
-    struct disk_load *load;          /* Likewise. */
+    /* See damage.h. NULL if the broker does not report it. */
+    struct dir_integrity *integrity ROW(9);
+    struct disk_account *account ROW(20); /* Likewise. Read it with model_dir_account(). */
+    struct disk_load *load ROW(21);       /* Likewise. */
 };
 
 /* What the loss of some nodes would do, as outage.h predicts it. The numbers count partitions. */
@@ -215,19 +220,19 @@ struct model_impact {
 };
 
 struct model_broker {
-    int32_t id;
-    const char *host; /* NULL if the broker appears only in replica lists. */
-    int32_t port;
-    const char *rack; /* NULL if broker.rack is not set. */
-    bool alive;       /* Listed in the metadata and not fenced. */
-    bool fenced;      /* Listed as fenced (DescribeCluster v2, KIP-1073). */
+    int32_t id ROW(1);
+    const char *host ROW(2, HASHED("host")); /* NULL if the broker appears only in replica lists. */
+    int32_t port ROW(3);
+    const char *rack ROW(4, HASHED("rack")); /* NULL if broker.rack is not set. */
+    bool alive ROW(5);                       /* Listed in the metadata and not fenced. */
+    bool fenced ROW(6);                      /* Listed as fenced (DescribeCluster v2, KIP-1073). */
     /* The broker responds to DescribeStatistics, so values that Kafka lacks can be known. */
-    bool reports_statistics;
-    int64_t
-        confirmed_ms; /* The end of a report that confirm_partitions() has yet to apply, or 0. */
+    bool reports_statistics ROW(7);
+    /* The end of a report that confirm_partitions() has yet to apply, or 0. */
+    int64_t confirmed_ms ROW(0, FIELD_LOCAL);
     /* When the broker stopped responding to the console, or 0. This is separate from `alive`
      * because a cluster without a quorum keeps listing dead brokers. */
-    int64_t unresponsive_since_ms;
+    int64_t unresponsive_since_ms ROW(8, FIELD_TIME);
     int64_t leaders;     /* Number of partitions that the broker leads. */
     int64_t replicas;    /* Number of replicas that the broker hosts. */
     int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
@@ -239,18 +244,19 @@ struct model_broker {
     bool idle;
     bool is_drained; /* The cluster, or else this user's change journal, has a drain of it. */
     struct model_impact stop; /* The impact of losing this broker now. */
-    int64_t size_bytes;       /* Total size of the broker's logs. */
-    int64_t total_bytes;      /* Disk capacity (DescribeLogDirs v4). */
-    int64_t usable_bytes;     /* Free disk space. */
-    struct model_dir *dirs;   /* Log directories, in response order. */
+    int64_t size_bytes ROW(9, MODEL_UNKNOWN);    /* Total size of the broker's logs. */
+    int64_t total_bytes ROW(10, MODEL_UNKNOWN);  /* Disk capacity (DescribeLogDirs v4). */
+    int64_t usable_bytes ROW(11, MODEL_UNKNOWN); /* Free disk space. */
+    struct model_dir *dirs ROW(12);              /* Log directories, in response order. */
     int dir_count;
-    int64_t dirs_read_ms;               /* When the directories and all sizes were read, or 0. */
-    struct broker_status *status;       /* May be NULL. Read it with broker_status_of(). */
-    struct set_aside_report *set_aside; /* Likewise, with set_aside_report_of(). */
+    /* When the directories and all sizes were read, or 0. */
+    int64_t dirs_read_ms ROW(13, FIELD_TIME);
+    struct broker_status *status ROW(14);       /* May be NULL. Read it with broker_status_of(). */
+    struct set_aside_report *set_aside ROW(20); /* Likewise, with set_aside_report_of(). */
     /* Since when other leaders would relieve this broker of much traffic, or 0. Once that has
      * lasted, its share of the cluster's traffic; otherwise 0. See leader_traffic.h. */
     int64_t overloaded_since_ms;
-    int64_t overload_percent;
+    int64_t overload_percent ROW(30, FIELD_BOUNDED, .max = 100);
     struct sparkline recent_rates; /* The sum over the partitions that it leads. */
 };
 
@@ -262,43 +268,47 @@ enum { MODEL_UNRESPONSIVE_MS = 4000 };
  * (rate_and_lag_trends.h). */
 struct model_replica_progress {
     /* Time lag: how long ago the leader's log ended where this replica's log ends now. */
-    int64_t lag_ms;
+    int64_t lag_ms ROW(1, MODEL_UNKNOWN);
     /* When the leader last saw the replica caught up, or 0 if the leader does not report it. */
-    int64_t caught_up_ms;
-    enum model_trend lag_trend;
+    int64_t caught_up_ms ROW(2, FIELD_TIME);
+    enum model_trend lag_trend ROW(3, FIELD_BOUNDED, .max = MODEL_SHRINKING);
     /* When the replica was last seen well behind while in the ISR, or 0 if not recently, and the
      * partition's leader at that time. */
-    int64_t behind_ms;
+    int64_t behind_ms ROW(6, FIELD_TIME);
     int32_t behind_leader;
     /* When the replica's size was last fetched. It is 0 unless a reassignment is adding the
      * replica. */
-    int64_t size_ms;
-    int64_t size_rate; /* Growth of a replica being added, in bytes per second. */
+    int64_t size_ms ROW(4, FIELD_TIME);
+    /* Growth of a replica being added, in bytes per second. */
+    int64_t size_rate ROW(5, MODEL_UNKNOWN);
 };
 
 struct model_replica { /* Keep this struct small: large clusters have many replicas. */
-    int32_t broker;
-    bool in_sync;
-    bool offline;
-    bool adding; /* A reassignment in progress is adding this replica. */
+    int32_t broker ROW(1, MODEL_NO_BROKER);
+    bool in_sync ROW(2);
+    bool offline ROW(3);
+    bool adding ROW(4); /* A reassignment in progress is adding this replica. */
     /* Nonzero if the replica is new but not listed as being added. Metadata and the reassignment
      * list are read at different times and from different nodes, so the ISR may not include it yet.
      * The value is the number of reassignment listings for which that is still tolerated. */
-    uint8_t added;
-    bool removing; /* A reassignment in progress will remove this replica. */
-    bool eligible; /* An eligible leader replica (KIP-966). */
+    uint8_t added ROW(5, FIELD_BOUNDED, .max = UINT8_MAX);
+    bool removing ROW(6); /* A reassignment in progress will remove this replica. */
+    bool eligible ROW(7); /* An eligible leader replica (KIP-966). */
     /* True if end_offset is only a lower bound. It was inferred from the high watermark, which
      * every ISR member must have reached. */
-    bool end_is_lower_bound;
-    bool caught_up; /* The follower has no lag, so it needs no `progress`. */
-    bool is_slow;   /* It is in the ISR and has recently lagged, and its broker is called slow. */
+    bool end_is_lower_bound ROW(8);
+    bool caught_up ROW(9); /* The follower has no lag, so it needs no `progress`. */
+    /* It is in the ISR and has recently lagged, and its broker is called slow. */
+    bool is_slow ROW(14);
     bool reported;  /* The partition's reporter keeps end_offset up to date. It is not recorded. */
-    int64_t end_offset; /* The log end offset. */
-    int64_t sampled_ms; /* When end_offset was sampled, or 0. See model_sampled_ms(). */
-    int64_t size_bytes; /* Of the local log, without remote segments (tiering.h). */
+    int64_t end_offset ROW(10, MODEL_UNKNOWN); /* The log end offset. */
+    /* When end_offset was sampled, or 0. See model_sampled_ms(). */
+    int64_t sampled_ms ROW(11, FIELD_SAMPLE_TIME);
+    /* Of the local log, without remote segments (tiering.h). */
+    int64_t size_bytes ROW(12, MODEL_UNKNOWN);
     /* The replica's time lag and copy rate, or NULL. Read it with
      * model_replica_progress_of(). */
-    struct model_replica_progress *progress;
+    struct model_replica_progress *progress ROW(13);
 };
 
 struct model_topic;
@@ -307,64 +317,66 @@ struct model_topic;
  * MODEL_UNKNOWN until the partition has been polled often enough to compute it. */
 struct model_partition {
     const struct model_topic *topic;
-    int32_t partition;
-    int32_t leader;       /* MODEL_NO_BROKER if the partition is offline. */
-    int64_t leader_epoch; /* MODEL_UNKNOWN if the broker did not report it. */
-    int64_t log_start_offset;
-    int64_t high_watermark;
-    int64_t stable_offset; /* The last stable offset (LSO). */
-    int64_t sampled_ms;    /* See model_sampled_ms(). */
-    int64_t rate_milli;    /* The produce rate. */
+    int32_t partition ROW(1);
+    int32_t leader ROW(2, MODEL_NO_BROKER);     /* MODEL_NO_BROKER if the partition is offline. */
+    int64_t leader_epoch ROW(3, MODEL_UNKNOWN); /* MODEL_UNKNOWN if the broker did not report it. */
+    int64_t log_start_offset ROW(4, MODEL_UNKNOWN);
+    int64_t high_watermark ROW(5, MODEL_UNKNOWN);
+    int64_t stable_offset ROW(6, MODEL_UNKNOWN);  /* The last stable offset (LSO). */
+    int64_t sampled_ms ROW(7, FIELD_SAMPLE_TIME); /* See model_sampled_ms(). */
+    int64_t rate_milli ROW(8, MODEL_UNKNOWN);     /* The produce rate. */
     /* Bytes per second from producers and to consumers, if the leader reports them. */
-    int64_t bytes_in_per_s;
-    int64_t bytes_out_per_s;
+    int64_t bytes_in_per_s ROW(9, MODEL_UNKNOWN);
+    int64_t bytes_out_per_s ROW(10, MODEL_UNKNOWN);
     /* The counters behind those rates, and the leader that reported them and the offsets with
      * DescribeStatistics, or MODEL_NO_BROKER. They are not recorded. */
-    int64_t bytes_in;
-    int64_t bytes_out;
-    int32_t reporter;
+    int64_t bytes_in ROW(0, MODEL_UNKNOWN);
+    int64_t bytes_out ROW(0, MODEL_UNKNOWN);
+    int32_t reporter ROW(0, MODEL_NO_BROKER);
     /* A feature's facts about it show a fault or unfinished work, so its topic is not idle. */
     bool needs_attention;
     int64_t found_for_ms; /* The timestamp that was last looked up with ListOffsets, or 0. */
     /* The offset that ListOffsets returned for the timestamp found_for_ms, or MODEL_NONE. */
     int64_t found_offset;
-    struct model_replica *replicas;
+    struct model_replica *replicas ROW(12);
     int replica_count;
-    int32_t record_bytes;              /* Estimated stored bytes per new offset, or 0 if unknown. */
-    struct partition_tiering *tiering; /* May be NULL. Read it with tiering_of(). */
+    /* Estimated stored bytes per new offset, or 0 if unknown. */
+    int32_t record_bytes ROW(11, FIELD_BOUNDED, .max = INT32_MAX);
+    struct partition_tiering *tiering ROW(13); /* May be NULL. Read it with tiering_of(). */
     struct sparkline recent_rates;     /* Of rate_milli. Empty while the topic is idle. */
     FACTS_ROOM(16);
 };
 
 enum cleanup_setting { CLEANUP_POLICY, CLEANUP_MS, CLEANUP_BYTES, CLEANUP_SETTINGS };
 
-/* The last lookup of a topic's newest record; read it with topic_usage_idle(). */
+/* The last lookup of a topic's newest record; read it with topic_usage_idle(). Its times are
+ * recorded as numbers, because an age changes in each poll. */
 struct newest_record {
-    int64_t requested_ms;   /* Unix time, or 0 before the first lookup. */
-    int64_t end_offset_sum; /* The sum of the high watermarks at that time. */
-    int64_t timestamp_ms;   /* The largest in the responses, or MODEL_NONE. */
-    int64_t missing_count;  /* The partitions whose timestamp has not arrived. */
+    int64_t requested_ms ROW(1, FIELD_QUANTITY); /* Unix time, or 0 before the first lookup. */
+    int64_t end_offset_sum ROW(2);               /* The sum of the high watermarks at that time. */
+    int64_t timestamp_ms ROW(3, FIELD_QUANTITY); /* The largest in the responses, or MODEL_NONE. */
+    int64_t missing_count ROW(4); /* The partitions whose timestamp has not arrived. */
     /* The Unix time after which no partition without records was written, or 0 if none said so. */
-    int64_t empty_since_ms;
-    bool lacks_empty_since; /* The leader of such a partition does not report that time. */
-    bool was_empty;         /* The whole topic had no records. */
+    int64_t empty_since_ms ROW(5, FIELD_QUANTITY);
+    bool lacks_empty_since ROW(6); /* The leader of such a partition does not report that time. */
+    bool was_empty ROW(7);         /* The whole topic had no records. */
 };
 
 struct model_topic {
-    const char *name;
-    struct uuid id;
-    bool internal;
-    const char *error; /* The topic's error in the Metadata response, or NULL. */
-    bool denied;
-    int64_t min_insync; /* The topic's min.insync.replicas. */
+    const char *name ROW(1, FIELD_NAME, TOPIC);
+    struct uuid id ROW(2);
+    bool internal ROW(3);
+    const char *error ROW(4, PUBLIC); /* The topic's error in the Metadata response, or NULL. */
+    bool denied ROW(5);
+    int64_t min_insync ROW(6, MODEL_UNKNOWN); /* The topic's min.insync.replicas. */
     /* Its retention.ms and retention.bytes; MODEL_NONE if that limit deletes nothing. */
-    int64_t retention_ms;
-    int64_t retention_bytes;
-    struct newest_record newest_record;
+    int64_t retention_ms ROW(12, MODEL_UNKNOWN);
+    int64_t retention_bytes ROW(13, MODEL_UNKNOWN);
+    struct newest_record newest_record ROW(14);
     struct sparkline recent_rates; /* The sum over its partitions. */
-    bool unclean_election;         /* Its unclean.leader.election.enable; false if unknown. */
-    bool is_tiered;                /* Its remote.storage.enable; false if unknown. */
-    bool throttled;                /* The topic has throttled replicas configured. */
+    bool unclean_election ROW(9);  /* Its unclean.leader.election.enable; false if unknown. */
+    bool is_tiered ROW(10);        /* Its remote.storage.enable; false if unknown. */
+    bool throttled ROW(7);         /* The topic has throttled replicas configured. */
     /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
     const char *throttled_replicas[2];
     /* The configs that are set on the topic. NULL unless poll_scope.topic_settings has asked for
@@ -377,16 +389,16 @@ struct model_topic {
      * The two masks have one bit per enum cleanup_setting. */
     const char *cleanup[CLEANUP_SETTINGS];
     int inherited_cleanup;
-    int unsafe_cleanup;  /* Derived: the settings that can delete the cluster's own state. */
-    bool responds_early; /* Its acks.one.early.response; false if unknown. */
+    int unsafe_cleanup ROW(11); /* Derived: the settings that can delete the cluster's own state. */
+    bool responds_early ROW(17); /* Its acks.one.early.response; false if unknown. */
     /* When a broker last listed it for its acks=1 writes and its minimum ISR, or 0. */
-    int64_t acks_one_read_ms;
+    int64_t acks_one_read_ms ROW(18, FIELD_TIME);
     bool has_acks_one_at_risk; /* Derived: it refuses those writes while one replica is down. */
     /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
      * sets this, and model_change_topic() clears it. */
     bool is_idle;
     int idle_not_preferred; /* If so, the partitions that their preferred replica does not lead. */
-    struct model_partition *partitions;
+    struct model_partition *partitions ROW(8);
     int partition_count;
     FACTS_ROOM(48);
 };
@@ -398,83 +410,94 @@ static inline int model_active_count(const struct model_topic *t)
 }
 
 struct model_assigned {
-    const char *topic;
-    int32_t partition;
+    const char *topic ROW(1, FIELD_NAME, TOPIC, JSON("topic", TEXT, "The topic"));
+    int32_t partition ROW(2, JSON("partition", ID, "The partition"));
 };
 
 struct model_member {
-    const char *member_id;
-    const char *client_id;
-    const char *host;
-    struct model_assigned *partitions;
+    const char *member_id ROW(1, FIELD_NAME, HASHED("member"));
+    const char *client_id ROW(2, FIELD_NAME, HASHED("client"));
+    const char *host ROW(3, FIELD_NAME, HASHED("host"));
+    struct model_assigned *partitions ROW(4);
     int partition_count;
-    int32_t epoch;           /* The member epoch (KIP-848), or 0. */
-    bool reconciling;        /* The member has not reached its target assignment (KIP-848). */
-    bool is_awaited;         /* The coordinator reports that a rebalance waits for the member. */
+    int32_t epoch ROW(5);    /* The member epoch (KIP-848), or 0. */
+    bool reconciling ROW(6); /* The member has not reached its target assignment (KIP-848). */
+    bool is_awaited ROW(9);  /* The coordinator reports that a rebalance waits for the member. */
     const char *instance_id; /* The group.instance.id of a static member, or NULL. Not recorded. */
     /* In a streams group, the member's process, and its application.server as HOST:PORT. Each may
      * be NULL. */
-    const char *process_id;
-    const char *endpoint;
+    const char *process_id ROW(7, HASHED("process"));
+    const char *endpoint ROW(8, HASHED("host"));
 };
 
 struct model_subscription {
-    const char *topic;
+    const char *topic ROW(1, FIELD_NAME, TOPIC);
 };
 
 /* What follows a group's committed offset in the log. Offsets are not records: consumers never
  * receive transaction markers, aborted records or records that compaction has removed. */
 struct model_backlog {
-    int64_t next_offset; /* No consumable record lies between the committed offset and this one. */
+    /* No consumable record lies between the committed offset and this one. */
+    int64_t next_offset ROW(1, MODEL_UNKNOWN);
     /* The timestamp of the consumable record at next_offset. It is MODEL_UNKNOWN if none has been
      * found yet, MODEL_NONE if the record has no timestamp, and MODEL_DENIED if it is unreadable.
      */
-    int64_t record_ms;
-    int64_t producer_id; /* The producer whose open transaction starts there, or MODEL_UNKNOWN. */
-    const char *transactional_id; /* That producer's transactional id, or NULL. */
-    bool hanging;                 /* That transaction is hanging. */
+    int64_t record_ms ROW(2, MODEL_UNKNOWN);
+    /* The producer whose open transaction starts there, or MODEL_UNKNOWN. */
+    int64_t producer_id ROW(3, MODEL_UNKNOWN);
+    /* That producer's transactional id, or NULL. */
+    const char *transactional_id ROW(4, HASHED("txn"));
+    bool hanging ROW(5); /* That transaction is hanging. */
 };
 
 struct model_offset {
-    const char *topic;
-    int32_t partition;
-    int64_t committed;          /* MODEL_NONE if the group has no committed offset. */
-    int64_t commit_ms;          /* When it was committed, or MODEL_UNKNOWN, as on Apache Kafka. */
-    int32_t commit_interval_ms; /* The time between that commit and the one before, or 0. */
+    const char *topic ROW(1, FIELD_NAME, TOPIC);
+    int32_t partition ROW(2);
+    int64_t committed ROW(3, MODEL_UNKNOWN); /* MODEL_NONE if the group has no committed offset. */
+    /* When it was committed, or MODEL_UNKNOWN, as on Apache Kafka. */
+    int64_t commit_ms ROW(4, FIELD_QUANTITY, MODEL_UNKNOWN);
+    int32_t commit_interval_ms ROW(5); /* The time between that commit and the one before, or 0. */
     int32_t unchanged_ms;       /* For how long that commit has repeated an earlier offset, or 0. */
     /* The high watermark, log start offset and last stable offset at the time `committed` was read.
      * Records written later do not count as lag. */
-    int64_t end_offset;
-    int64_t log_start_offset;
-    int64_t stable_offset;
-    int64_t ends_read_ms; /* When end_offset, log_start_offset and stable_offset were fetched. */
+    int64_t end_offset ROW(6, MODEL_UNKNOWN);
+    int64_t log_start_offset ROW(7, MODEL_UNKNOWN);
+    int64_t stable_offset ROW(8, MODEL_UNKNOWN);
+    /* When end_offset, log_start_offset and stable_offset were fetched. */
+    int64_t ends_read_ms ROW(9, FIELD_SAMPLE_TIME);
     /* The offsets from model_position() to end_offset, which is an upper bound on the unread
      * records. For a share group it is the lag that the broker reports (KIP-1226). */
-    int64_t lag;
+    int64_t lag ROW(10, MODEL_UNKNOWN);
     /* For a share group, the offset that it would have reached by finishing as many records in
      * order, and an upper bound of that offset in the previous sample. Otherwise they are
      * MODEL_UNKNOWN. They are not recorded. */
-    int64_t in_order_offset;
-    int64_t earlier_finished;
+    int64_t in_order_offset ROW(0, MODEL_UNKNOWN);
+    int64_t earlier_finished ROW(0, MODEL_UNKNOWN);
     /* Without a commit: when short-lived members first and last fetched records of the partition,
      * or 0. See uncommitted_fetches.h. They are not recorded. */
     int64_t first_fetch_ms;
     int64_t last_fetch_ms;
-    int member;          /* Index of the assigned group member, or -1. */
-    int64_t rate_milli;  /* The consume rate, in thousandths of a record per second. */
-    int64_t write_milli; /* The partition's produce rate over a similar time. */
+    int member ROW(11, -1); /* Index of the assigned group member, or -1. */
+    /* The consume rate, in thousandths of a record per second. */
+    int64_t rate_milli ROW(12, MODEL_UNKNOWN);
+    /* The partition's produce rate over a similar time. */
+    int64_t write_milli ROW(18, MODEL_UNKNOWN);
     /* Consumer lag in time: how long ago the high watermark passed the committed offset. */
-    int64_t lag_ms;
+    int64_t lag_ms ROW(13, MODEL_UNKNOWN);
     /* True if lag_ms comes from a record's timestamp; false if it is estimated from past high
      * watermarks. */
-    bool lag_read;
-    bool is_unsubscribed; /* The group has members, and none of them subscribes to the topic. */
-    bool is_restoring;    /* Its streams task restores its state, so the group has a `restore`. */
-    bool is_mirrored;     /* A mirror has committed it, and its topic is still a mirror topic. */
-    struct model_backlog *backlog;  /* May be NULL. Read it with model_backlog_of(). */
+    bool lag_read ROW(14);
+    /* The group has members, and none of them subscribes to the topic. */
+    bool is_unsubscribed ROW(17);
+    /* Its streams task restores its state, so the group has a `restore`. */
+    bool is_restoring ROW(20);
+    /* A mirror has committed it, and its topic is still a mirror topic. */
+    bool is_mirrored ROW(21);
+    struct model_backlog *backlog ROW(15); /* May be NULL. Read it with model_backlog_of(). */
     struct commit_history *history; /* See commit_history.h. May be NULL, and is not recorded. */
-    enum model_progress progress;
-    struct model_deliveries *deliveries; /* Of a share group (deliveries.h); NULL if unknown. */
+    enum model_progress progress ROW(16, FIELD_BOUNDED, .max = MODEL_BEYOND_END);
+    /* Of a share group (deliveries.h); NULL if unknown. */
+    struct model_deliveries *deliveries ROW(19);
 };
 
 struct model_group;
@@ -487,56 +510,61 @@ struct group_manager {
 };
 
 struct model_group {
-    const char *group;
-    const char *state;    /* state, type and protocol are NULL until they are read. */
-    const char *type;     /* "classic", "consumer", ... */
-    const char *protocol; /* The name of the partition assignor. */
+    const char *group ROW(1, FIELD_NAME, HASHED("group"));
+    const char *state ROW(2, PUBLIC); /* state, type and protocol are NULL until they are read. */
+    const char *type ROW(3, PUBLIC);  /* "classic", "consumer", ... */
+    const char *protocol ROW(4, PUBLIC); /* The name of the partition assignor. */
     /* The group epoch and assignment epoch (KIP-848). Both are 0 for classic groups. */
-    int32_t epoch;
-    int32_t assigned_epoch;
-    int members_behind; /* Members that have not reached their target assignment. */
-    int32_t coordinator;
+    int32_t epoch ROW(5);
+    int32_t assigned_epoch ROW(6);
+    /* Members that have not reached their target assignment. */
+    int members_behind ROW(7, FIELD_BOUNDED, .max = INT32_MAX);
+    int32_t coordinator ROW(8, MODEL_NO_BROKER);
     /* The coordinator that reports the group with DescribeStatistics, or MODEL_NO_BROKER, and what
      * it said of the group. They are not recorded. */
-    int32_t reporter;
+    int32_t reporter ROW(0, MODEL_NO_BROKER);
     int32_t offsets_partition;
     int64_t membership_version;
     bool members_changed;
-    enum model_state members_state;
-    enum model_state offsets_state;
+    enum model_state members_state ROW(9, FIELD_BOUNDED, .max = MODEL_UNAUTHORIZED);
+    enum model_state offsets_state ROW(10, FIELD_BOUNDED, .max = MODEL_UNAUTHORIZED);
     /* The coordinator could not confirm its leadership, so a successor may have newer offsets. They
      * are shown with a mark, and no change may rest on them. */
-    bool offsets_unconfirmed;
-    int64_t members_read_ms; /* Time of the last successful response, or 0. */
-    int64_t offsets_read_ms;
-    const char *error; /* Why the members or offsets could not be read, or NULL. */
-    struct model_member *members;
+    bool offsets_unconfirmed ROW(31);
+    int64_t members_read_ms ROW(11, FIELD_TIME); /* Time of the last successful response, or 0. */
+    int64_t offsets_read_ms ROW(12, FIELD_TIME);
+    const char *error ROW(13); /* Why the members or offsets could not be read, or NULL. */
+    struct model_member *members ROW(14);
     int member_count;
-    struct model_offset *offsets; /* Sorted by topic and partition. */
+    struct model_offset *offsets ROW(15); /* Sorted by topic and partition. */
     int offset_count;
     int64_t unassigned_records; /* The sum of totals_unassigned_records() over its topics. */
     /* No member has ever joined: its consumers, if it has any, assign partitions themselves. */
     bool is_simple;
-    struct model_subscription *subscriptions; /* Its members' topics, sorted; none if unknown. */
+    /* Its members' topics, sorted; none if unknown. */
+    struct model_subscription *subscriptions ROW(25);
     int subscription_count;
-    struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
-    struct state_restore *restore;   /* Likewise; NULL unless its members report one. */
+    struct model_topology *topology ROW(26); /* Of a streams group (topology.h); otherwise NULL. */
+    struct state_restore *restore ROW(30);   /* Likewise; NULL unless its members report one. */
     struct lag_history *lag_history; /* See lag_history.h. May be NULL. */
-    int64_t backlog; /* totals_group_backlog() when the offsets were read. Not recorded. */
+    /* totals_group_backlog() when the offsets were read. Not recorded. */
+    int64_t backlog ROW(0, MODEL_UNKNOWN);
     struct sparkline recent_lags;
-    struct group_obstacle *obstacle;   /* See group_obstacle.h. NULL if there is none. */
-    struct group_activity *activity;   /* May be NULL. Read it with group_activity_of(). */
+    struct group_obstacle *obstacle ROW(27); /* See group_obstacle.h. NULL if there is none. */
+    struct group_activity *activity ROW(29); /* May be NULL. Read it with group_activity_of(). */
     struct group_diagnosis *diagnosis; /* May be NULL. Read it with group_diagnosis_of(). */
-    int64_t rate_milli;
-    int64_t lag_ms; /* The largest time lag of any partition. */
-    int64_t eta_ms; /* Estimated time to catch up, or MODEL_UNKNOWN. */
-    enum model_trend lag_trend;
-    enum model_progress progress; /* The worst status of any partition. */
-    int64_t commit_interval_ms;   /* The longest recent time between commits, or 0 if unknown. */
+    int64_t rate_milli ROW(16, MODEL_UNKNOWN);
+    int64_t lag_ms ROW(17, MODEL_UNKNOWN); /* The largest time lag of any partition. */
+    int64_t eta_ms ROW(18, MODEL_UNKNOWN); /* Estimated time to catch up, or MODEL_UNKNOWN. */
+    enum model_trend lag_trend ROW(19, FIELD_BOUNDED, .max = MODEL_SHRINKING);
+    /* The worst status of any partition. */
+    enum model_progress progress ROW(20, FIELD_BOUNDED, .max = MODEL_NOT_READY);
+    /* The longest recent time between commits, or 0 if unknown. */
+    int64_t commit_interval_ms ROW(21, FIELD_QUANTITY);
     /* The longest time for which a partition with that status has had lag and no commit, or 0. */
-    int64_t waiting_ms;
+    int64_t waiting_ms ROW(22, FIELD_QUANTITY);
     /* The status is still unknown, but the group has an old backlog and has not committed. */
-    bool may_be_stalled;
+    bool may_be_stalled ROW(23);
     /* The group is catching up, but its commits do not tell eta_ms closely enough. */
     bool lacks_eta;
     /* When a client that shares the id and host of the members, but is none of them, last fetched a
@@ -544,21 +572,23 @@ struct model_group {
     int64_t outsider_fetch_ms;
     bool in_outage;    /* A failure in the cluster keeps its members from fetching or committing. */
     int64_t outage_ms; /* When in_outage was last true or the coordinator moved, or 0. */
-    bool muted;        /* The operator has silenced the group's problems. */
-    /* The service that runs the group, and its name for the group. A feature derives both. */
+    bool muted ROW(24); /* The operator has silenced the group's problems. */
+    /* The service that runs the group, and its name for the group. A feature derives both.
+     * The tag 28 had that name in earlier recordings. */
     const struct group_manager *manager; /* May be NULL. */
     const char *manager_name;
     FACTS_ROOM(16);
 };
 
 struct model_voter {
-    int32_t node;
-    bool voter; /* False for an observer. */
-    int64_t end_offset;
+    int32_t node ROW(1);
+    bool voter ROW(2); /* False for an observer. */
+    int64_t end_offset ROW(3);
     int64_t lag; /* Offsets behind the quorum leader's log end offset. */
     /* When this node last fetched from the current or a previous quorum leader. */
-    int64_t last_fetch_ms;
-    int64_t last_caught_ms; /* When the node was last caught up, or MODEL_UNKNOWN. */
+    int64_t last_fetch_ms ROW(4, FIELD_TIME_OR_SENTINEL);
+    /* When the node was last caught up, or MODEL_UNKNOWN. */
+    int64_t last_caught_ms ROW(5, FIELD_TIME_OR_SENTINEL);
     const char *host;       /* Of a voter's first listener; NULL before DescribeQuorum v2. */
     int32_t port;
     /* The id of the node's metadata directory, which may be zero in a static quorum (KIP-853), and
@@ -568,15 +598,15 @@ struct model_voter {
 };
 
 struct model_quorum {
-    int32_t leader; /* MODEL_NO_BROKER if there is no known leader. */
-    int64_t leader_epoch;
-    int64_t high_watermark;
-    struct model_voter *nodes; /* Voters, then observers, each sorted by id. */
+    int32_t leader ROW(1, MODEL_NO_BROKER); /* MODEL_NO_BROKER if there is no known leader. */
+    int64_t leader_epoch ROW(2, MODEL_UNKNOWN);
+    int64_t high_watermark ROW(3, MODEL_UNKNOWN);
+    struct model_voter *nodes ROW(4); /* Voters, then observers, each sorted by id. */
     int node_count;
     /* When the console sent the first DescribeQuorum request since a leader last responded, or 0.
      */
-    int64_t unanswered_ms;
-    bool lost; /* No leader has responded for longer than an election takes. */
+    int64_t unanswered_ms ROW(5, FIELD_TIME);
+    bool lost ROW(6); /* No leader has responded for longer than an election takes. */
 };
 
 enum model_health {
@@ -613,10 +643,13 @@ struct model_settings {
 
 /* A feature (KIP-584), as one broker reports it. */
 struct model_feature {
-    const char *name;
-    int32_t level; /* The cluster's finalized level; 0 if the feature is disabled. */
-    int32_t min_level;
-    int32_t max_level;
+    const char *name ROW(0, FIELD_NAME, OUTPUT("name", TEXT, "feature", "The feature"));
+    /* The cluster's finalized level; 0 if the feature is disabled. */
+    int32_t level ROW(0, OUTPUT("level", COUNT, "level",
+                                "The cluster's finalized level, or 0 if the feature is disabled"));
+    int32_t min_level ROW(0, OUTPUT("min_level", COUNT, "min supported",
+                                    "The lowest level that the responding broker supports"));
+    int32_t max_level ROW(0, OUTPUT("max_level", COUNT, "max supported", "The highest one"));
 };
 
 enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200, MODEL_RATE_WINDOW_MS = 10000 };
@@ -630,11 +663,11 @@ struct security_list {
 
 /* The certificate that expires first in the chain of a broker or of the console. */
 struct model_certificate {
-    int32_t broker; /* MODEL_NO_BROKER for the console. */
-    const char *subject;
-    int64_t expires_ms;
-    bool is_issuer;
-    bool expiring; /* It expires within certificate.warning.days. */
+    int32_t broker ROW(1); /* MODEL_NO_BROKER for the console. */
+    const char *subject ROW(2, FIELD_NAME, HASHED("subject"));
+    int64_t expires_ms ROW(3, FIELD_TIME);
+    bool is_issuer ROW(4);
+    bool expiring ROW(5); /* It expires within certificate.warning.days. */
 };
 
 /* A delegation token, without its HMAC. Principals have the form "User:alice". */
@@ -648,17 +681,19 @@ struct model_token {
     int64_t max_ms; /* No renewal extends the token beyond this time. */
 };
 
+/* Recordings are passed around, so they hold no users, ACLs, quotas or tokens. */
 struct model_security {
     struct security_list entries[SECURITY_KINDS]; /* Sorted by security_sort(). */
     const char *principal;                        /* The console's own, or NULL if it is unknown. */
     const char *policy_warning;                   /* Why policies may not be enforced, or NULL. */
     bool no_authorizer;
     bool has_probed_authorizer; /* DescribeAcls has been answered at least once. */
-    bool restricted; /* The console lacks an operation on the cluster, so it is no super user. */
+    /* The console lacks an operation on the cluster, so it is no super user. */
+    bool restricted ROW(1);
     /* Only Barnabas reports these two. */
-    bool describes_all; /* No ACL hides a topic or a group from the console. */
+    bool describes_all ROW(3); /* No ACL hides a topic or a group from the console. */
     bool reads_nothing; /* The console may read no topic. */
-    struct model_certificate *certificates;
+    struct model_certificate *certificates ROW(2);
     int certificate_count;
     struct model_token *tokens; /* Those that the console's user may see. */
     int token_count;
@@ -674,112 +709,122 @@ static inline bool model_may_hide_names(const struct model_security *security)
 
 /* Unless MODEL_TRANSACTIONS has been read, this holds only the transactions found in partitions. */
 struct model_transactions {
-    struct model_transaction *items; /* See transactions.h. Problems come first, then by name. */
+    /* See transactions.h. Problems come first, then by name. */
+    struct model_transaction *items ROW(1);
     int count;
     int64_t scanned_ms;         /* No request behind this data was sent before this time. */
     int64_t coordinator_epochs; /* The sum of the leader epochs of __transaction_state. */
-    int32_t unchecked;          /* Partitions whose producers could not be read. */
-    int32_t denied;             /* Those of them that the user may not read. */
-    bool idle_omitted;          /* There are too many idle transactional ids to poll. */
+    /* Partitions whose producers could not be read. */
+    int32_t unchecked ROW(2, FIELD_BOUNDED, .max = INT32_MAX / 2);
+    /* Those of them that the user may not read. */
+    int32_t denied ROW(4, FIELD_BOUNDED, .max = INT32_MAX);
+    bool idle_omitted ROW(3); /* There are too many idle transactional ids to poll. */
 };
 
 /* A condition that a node has detected itself (common/wire/node_conditions.h). */
 struct health_report {
-    int32_t node;
-    const char *key; /* A key that only a later release reports is ignored. */
-    const char *detail;
-    int64_t read_ms;
-    struct health_share *shares; /* What fills a full event loop, the largest first. */
+    int32_t node ROW(1);
+    /* A key that only a later release reports is ignored. */
+    const char *key ROW(2, FIELD_NAME, PUBLIC);
+    const char *detail ROW(3, FIELD_NAME);
+    int64_t read_ms ROW(4, FIELD_TIME);
+    /* What fills a full event loop, the largest first. */
+    struct health_share *shares ROW(5, .max = LOOP_MAX_SHARES);
     int share_count;
 };
 
 enum { HEALTH_MAX_REPORTS = 1024, HEALTH_REPORT_LIFETIME_MS = 30000 };
 
 struct model {
-    uint32_t refs;
-    bool frozen;
-    bool derived;
+    uint32_t refs ROW(0, FIELD_LOCAL, 1);
+    bool frozen ROW(0, FIELD_LOCAL);
+    bool derived ROW(0, FIELD_LOCAL);
     /* Leaders, replicas, configs and the states of the brokers are those of the last complete poll,
      * so the brokers' totals and the topics' is_idle still hold. Only the poller sets this. */
-    bool has_same_layout;
+    bool has_same_layout ROW(0, FIELD_LOCAL);
     const struct model *base; /* Owns the shared partitions (shared_topics.h), or NULL. */
     /* When all leaders had last confirmed their reported partitions, or 0 if one has not. */
-    int64_t confirmed_ms;
-    bool is_recorded; /* The snapshot was read from a recording. */
-    struct arena arena;
+    int64_t confirmed_ms ROW(40, FIELD_TIME);
+    bool is_recorded ROW(0, FIELD_LOCAL); /* The snapshot was read from a recording. */
+    struct arena arena ROW(0, FIELD_LOCAL);
     /* The memory budget, from which the limits on groups, responses and trends are derived. */
-    size_t max_bytes;
-    int64_t taken_ms; /* The time of the newest response in the cluster snapshot. */
+    size_t max_bytes ROW(0, MODEL_DEFAULT_MAX_BYTES);
+    int64_t taken_ms; /* Of the newest response. The codec records this and since_ms itself. */
     /* The time and error message of the latest poll if it reached no broker; otherwise 0 and NULL.
      * When they are set, all other cluster data is stale. */
     int64_t unreachable_ms;
     const char *unreachable_error;
-    const char *cluster_id;
-    struct model_part parts[MODEL_PART_COUNT];
-    struct model_broker *brokers;
+    const char *cluster_id ROW(1, PUBLIC);
+    struct model_part parts[MODEL_PART_COUNT] ROW(2);
+    struct model_broker *brokers ROW(3);
     int broker_count;
-    struct model_topic *topics;
+    struct model_topic *topics ROW(4);
     int topic_count;
-    struct model_group *groups;
+    struct model_group *groups ROW(5);
     int group_count;
     const char *mute_error; /* Why the list of muted groups is unreadable, or NULL. */
     /* This user's newest interrupted change and what to do about it, or NULL. */
     const char *interrupted;
     const char *interrupted_advice;
-    struct model_quorum quorum;
-    struct model_transactions transactions;
-    struct model_security security;
-    struct link_report *link_reports; /* Sorted by node; see links.h. */
+    struct model_quorum quorum ROW(6);
+    struct model_transactions transactions ROW(7);
+    struct model_security security ROW(8);
+    struct link_report *link_reports ROW(26); /* Sorted by node; see links.h. */
     int link_report_count;
     bool awaits_links;              /* The poller has yet to ask for them. */
     int64_t broken_links_digest;    /* Identifies the set of broken links; 0 if it is empty. */
-    struct health_report *reports;
+    struct health_report *reports ROW(24, .max = HEALTH_MAX_REPORTS);
     int report_count;
     bool awaits_services; /* One of them has yet to respond or to fail (poller/services.h). */
-    struct model_healing *healing; /* May be NULL; see healing.h. */
-    struct model_planned_outages *planned_outages; /* May be NULL; see planned_outages.h. */
+    struct model_healing *healing ROW(18);                 /* May be NULL; see healing.h. */
+    struct model_planned_outages *planned_outages ROW(45); /* May be NULL; see planned_outages.h. */
     bool awaits_healing; /* The poller has yet to learn whether the cluster reports that. */
-    struct model_clients *clients;   /* May be NULL. Read it with clients_of() (clients.h). */
+    struct model_clients *clients ROW(9); /* May be NULL. Read it with clients_of() (clients.h). */
     struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
     int settings_count;
     /* The allocated length of `settings`, or 0 if it has no spare capacity. */
-    int settings_capacity;
+    int settings_capacity ROW(0, FIELD_LOCAL);
     /* The features, sorted by name, if poll_scope.features has asked for them. Not recorded. */
     struct model_feature *features;
     int feature_count;
     int64_t features_read_ms; /* When the request for them was sent, or 0. */
-    int64_t rate_milli; /* Cluster-wide produce rate, in thousandths of a record per second. */
+    /* Cluster-wide produce rate, in thousandths of a record per second. */
+    int64_t rate_milli ROW(10, MODEL_UNKNOWN);
     /* How long the poller takes to sample every partition and group, or 0 if each poll does. */
-    int64_t sweep_ms;
+    int64_t sweep_ms ROW(11, FIELD_BOUNDED, .max = INT32_MAX);
     /* The time that the partitions' rates cover. It is 0 until they have been measured for
      * MODEL_RATE_WINDOW_MS, which starts again when a partition with traffic changes its leader. */
     int64_t rate_window_ms;
     /* The rate at which the console sends requests, in requests per second times 1000. */
-    int64_t request_rate_milli;
+    int64_t request_rate_milli ROW(0, MODEL_UNKNOWN);
     /* Recent rate_milli values for the sparkline, oldest first. */
-    int64_t spark[MODEL_SPARK_POINTS];
+    int64_t spark[MODEL_SPARK_POINTS] ROW(12);
     /* The estimated bytes per second (throughput.h) at the same times, or MODEL_UNKNOWN. */
-    int64_t spark_bytes[MODEL_SPARK_POINTS];
-    int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times. */
-    int spark_count;
-    struct series *series; /* See cluster_series.h. A copy and a recording lack it. */
+    int64_t spark_bytes[MODEL_SPARK_POINTS] ROW(13);
+    /* Those times. They are not recorded as ages, which would change. */
+    int64_t spark_ms[MODEL_SPARK_POINTS] ROW(14, FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY);
+    int spark_count ROW(15, FIELD_BOUNDED, .max = MODEL_SPARK_POINTS);
+    /* See cluster_series.h. A copy and a recording lack it. */
+    struct series *series ROW(0, FIELD_LOCAL);
     /* The changes between snapshots that no node reports, newest first and at most
      * MODEL_MAX_EVENTS. Within one poll, broker events precede the partition events that they
      * cause. */
-    struct model_event *events;
+    struct model_event *events ROW(16, .max = MODEL_MAX_EVENTS);
     int event_count;
-    struct timeline *timeline; /* A reference, which a copy lacks, or NULL. See timeline.h. */
+    /* A reference, which a copy lacks, or NULL. See timeline.h. */
+    struct timeline *timeline ROW(0, FIELD_LOCAL);
     struct history_source *history_sources;
     int history_source_count;
-    struct model_event *recorded_events; /* The part of the timeline that is in a recording. */
+    /* The part of the timeline that is in a recording. */
+    struct model_event *recorded_events ROW(27, .max = TIMELINE_RECORDED_EVENTS);
     int recorded_event_count;
-    int64_t first_ms;  /* When the console first polled this cluster, or 0. */
+    int64_t first_ms ROW(17, FIELD_TIME); /* When the console first polled this cluster, or 0. */
     int64_t survey_id; /* The latest poll_scope.survey_id whose poll is complete, or 0. */
-    bool loading;      /* The first poll is still in progress. */
+    bool loading ROW(0, FIELD_LOCAL); /* The first poll is still in progress. */
     /* When each health condition was first seen, or 0 if it does not hold. */
     int64_t since_ms[MODEL_REASON_COUNT];
     /* The number of objects affected by each health condition. Set by model_freeze(). */
-    int64_t counted[MODEL_REASON_COUNT];
+    int64_t counted[MODEL_REASON_COUNT] ROW(0, FIELD_LOCAL);
     FACTS_ROOM(256);
 };
 

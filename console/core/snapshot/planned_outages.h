@@ -18,23 +18,24 @@ enum { MODEL_MAX_PLANNED_OUTAGES = 1024 };
 
 /* common/wire/schema/alter_self_healing.msg explains the members. */
 struct planned_outage {
-    int32_t node;
-    int64_t since_ms;   /* By this console's clock, unless the mark is a quota. */
-    int64_t silent_ms;  /* For how long the mark had not been renewed when it was read. */
+    int32_t node ROW(1);
+    int64_t since_ms ROW(2, FIELD_TIME); /* By this console's clock, unless the mark is a quota. */
+    /* For how long the mark had not been renewed when it was read. */
+    int64_t silent_ms ROW(3, FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY);
     int64_t renewed_ms; /* A quota's last renewal by its owner's clock; otherwise 0. */
-    const char *run_id;
-    const char *owner;
-    bool is_retirement;
-    bool keeps_evacuation;
-    const char *next_nodes; /* Ids such as "2,3", or "". */
-    const char *quota_name; /* The client id, or NULL if the controller keeps the mark. */
+    const char *run_id ROW(4, FIELD_NAME, HASHED("run"));
+    const char *owner ROW(5, FIELD_NAME, HASHED("operator"));
+    bool is_retirement ROW(6);
+    bool keeps_evacuation ROW(7);
+    const char *next_nodes ROW(8, FIELD_NAME, PUBLIC); /* Ids such as "2,3", or "". */
+    const char *quota_name ROW(9); /* The client id, or NULL if the controller keeps the mark. */
 };
 
 struct model_planned_outages {
-    bool is_kept_by_controller;
-    const char *error; /* Why the list may be incomplete, or NULL. */
-    bool is_denied;    /* That error is a missing right. */
-    struct planned_outage *items;
+    bool is_kept_by_controller ROW(1);
+    const char *error ROW(2, PUBLIC); /* Why the list may be incomplete, or NULL. */
+    bool is_denied ROW(3);            /* That error is a missing right. */
+    struct planned_outage *items ROW(4, .max = MODEL_MAX_PLANNED_OUTAGES);
     int count;
 };
 

@@ -9,24 +9,28 @@
 /* A change that a node has recorded, a change between two snapshots, or the summary of an incident.
  */
 struct model_event {
-    int64_t at_ms; /* Unix time on the console's clock. */
-    enum model_health severity;
-    const char *object; /* For example "orders-3", "broker 2" or "group g". */
-    const char *what;   /* For example "leader 1 -> 2". */
+    int64_t at_ms ROW(1, FIELD_TIME); /* Unix time on the console's clock. */
+    enum model_health severity ROW(2, FIELD_BOUNDED, .max = MODEL_HEALTH_CRITICAL);
+    /* For example "orders-3", "broker 2" or "group g". */
+    /* redact.c finds the names in this field. */
+    const char *object ROW(3, FIELD_NAME, PUBLIC);
+    const char *what ROW(4, FIELD_NAME, PUBLIC); /* For example "leader 1 -> 2". */
     /* Rises in the order of arrival. It is 0, like all that follows, if the console saw the change.
      */
-    int64_t id;
+    int64_t id ROW(5);
 
-    int32_t kind;      /* An enum history_kind, which defines `node` and `count`. */
-    int32_t node;      /* Or MODEL_NO_BROKER. */
-    int32_t reporter;  /* The node whose history has the event, or MODEL_NO_BROKER if many have. */
-    int32_t partition; /* Or -1. */
-    int32_t object_type; /* HISTORY_OBJECT_NONE unless `object` has a topic's or a group's name. */
+    int32_t kind ROW(6); /* An enum history_kind, which defines `node` and `count`. */
+    int32_t node ROW(7); /* Or MODEL_NO_BROKER. */
+    /* The node whose history has the event, or MODEL_NO_BROKER if many have. */
+    int32_t reporter ROW(9);
+    int32_t partition ROW(10); /* Or -1. */
+    /* HISTORY_OBJECT_NONE unless `object` has a topic's or a group's name. */
+    int32_t object_type ROW(11);
     /* A hash of the principal and the first word of the text, or 0 without a principal. */
     int32_t activity;
-    int64_t count;
-    int64_t key;     /* With `kind`, `node` and `reporter`, it is the same in all copies. */
-    int64_t node_ms; /* The time as it was recorded. */
+    int64_t count ROW(8, FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY);
+    int64_t key ROW(12);     /* With `kind`, `node` and `reporter`, it is the same in all copies. */
+    int64_t node_ms ROW(13); /* The time as it was recorded. */
     /* The node whose clock gave node_ms, or MODEL_NO_BROKER once at_ms allows for that clock. */
     int32_t clock_node;
     int64_t clock_epoch; /* The quorum epoch in which the copy was recorded, or INT64_MAX. */

@@ -10,15 +10,18 @@ struct model_group;
 enum topic_role { TOPIC_SOURCE, TOPIC_REPARTITION_SOURCE, TOPIC_REPARTITION_SINK, TOPIC_CHANGELOG };
 
 struct topology_topic {
-    const char *name;
-    enum topic_role role;
-    int32_t declared; /* The partition count that StreamsGroupDescribe reports, or 0. */
-    int32_t required; /* Derived: the partition count that the group needs, or 0 if unknown. */
+    const char *name ROW(1, FIELD_NAME, TOPIC);
+    enum topic_role role ROW(2, FIELD_BOUNDED, .max = TOPIC_CHANGELOG);
+    /* The partition count that StreamsGroupDescribe reports, or 0. */
+    int32_t declared ROW(3, FIELD_BOUNDED, .max = INT32_MAX);
+    /* Derived: the partition count that the group needs, or 0 if unknown. */
+    int32_t required ROW(4, FIELD_BOUNDED, .max = INT32_MAX);
 };
 
 struct subtopology {
-    const char *id;
-    struct topology_topic *topics; /* Sorted by role. */
+    const char *id ROW(1, FIELD_NAME, HASHED("subtopology"),
+                       OUTPUT("id", TEXT, "sub", "The subtopology's id"));
+    struct topology_topic *topics ROW(2, JSON("topics", LIST, "Its topics")); /* Sorted by role. */
     int topic_count;
 };
 
@@ -26,33 +29,43 @@ enum task_role { TASK_ACTIVE, TASK_STANDBY, TASK_WARMUP, TASK_ROLE_COUNT };
 
 /* One member's copy of a task. */
 struct model_task {
-    int subtopology; /* An index into the topology's subtopologies. */
-    int32_t partition;
-    enum task_role role;
-    int member; /* An index into the group's members. */
+    /* An index into the topology's subtopologies. */
+    int subtopology ROW(1, FIELD_BOUNDED, .max = INT32_MAX);
+    int32_t partition ROW(2);
+    enum task_role role ROW(3, FIELD_BOUNDED, .max = TASK_WARMUP);
+    int member ROW(4, FIELD_BOUNDED, .max = INT32_MAX); /* An index into the group's members. */
     /* The sums of the task's changelog offsets and end offsets, as the member last reported them,
      * or MODEL_UNKNOWN. */
-    int64_t changelog_offset;
-    int64_t changelog_end_offset;
+    int64_t changelog_offset ROW(5, MODEL_UNKNOWN);
+    int64_t changelog_end_offset ROW(6, MODEL_UNKNOWN);
 };
 
 struct model_topology {
-    int32_t epoch;
-    int process_count;
-    struct subtopology *subtopologies; /* Numeric ids are in numeric order. */
+    int32_t epoch ROW(1);
+    int process_count ROW(2, FIELD_BOUNDED, .max = INT32_MAX);
+    struct subtopology *subtopologies ROW(3); /* Numeric ids are in numeric order. */
     int subtopology_count;
-    struct model_task *tasks; /* Sorted by subtopology, partition and role. */
+    struct model_task *tasks ROW(4); /* Sorted by subtopology, partition and role. */
     int task_count;
 };
 
 /* The restoring of state by a group's active tasks. See health/group_restore.h. */
 struct state_restore {
-    int task_count;       /* The active tasks that have a changelog. */
-    int restoring_count;  /* It may be 0 until the members' next reports. */
-    int64_t records_left; /* In offsets of the changelogs, or MODEL_UNKNOWN. */
-    int64_t advanced_ms;  /* The Unix time at which the reported offsets last changed. */
+    /* The active tasks that have a changelog. */
+    int task_count ROW(1, FIELD_BOUNDED, .max = INT32_MAX,
+                       JSON("tasks", COUNT, "The active tasks that have a changelog"));
+    /* It may be 0 until the members' next reports. */
+    int restoring_count ROW(2, FIELD_BOUNDED, .max = INT32_MAX,
+                            JSON("restoring_tasks", COUNT, "Those that have yet to restore it"));
+    /* In offsets of the changelogs, or MODEL_UNKNOWN. */
+    int64_t records_left ROW(3, FIELD_QUANTITY, MODEL_UNKNOWN,
+                             JSON("records_left", COUNT, "The sum of their `state_lag`"));
+    /* The Unix time at which the reported offsets last changed. */
+    int64_t advanced_ms
+        ROW(4, FIELD_TIME,
+            JSON("advanced_ms", TIME_OR_0, "When the members last reported progress"));
     int64_t digest;       /* Changes with those offsets. */
-    bool is_stuck;
+    bool is_stuck ROW(5, JSON("stuck", FLAG, "True if that was five minutes ago or more"));
 };
 
 /* Returns the group's topology, or an empty one. Never returns NULL. */

@@ -18,29 +18,31 @@ enum {
 }; /* How long a transaction is suspect before it is hanging. */
 
 struct transaction_partition {
-    const char *topic;
-    int32_t partition;
-    enum transaction_status status;
+    const char *topic ROW(1, FIELD_NAME, TOPIC);
+    int32_t partition ROW(2);
+    enum transaction_status status ROW(3, FIELD_BOUNDED, .max = TRANSACTION_HANGING);
     /* The leader reports these four. The first two are MODEL_UNKNOWN if it has reported none. */
-    int64_t first_offset;
-    int64_t last_record_ms; /* A record timestamp, which the producer may have chosen. */
-    int32_t producer_epoch;
+    int64_t first_offset ROW(4);
+    int64_t last_record_ms ROW(5); /* A record timestamp, which the producer may have chosen. */
+    int32_t producer_epoch ROW(6);
     int32_t coordinator_epoch;
     int64_t suspect_ms; /* When it became suspect, or 0. */
 };
 
 struct model_transaction {
-    const char *name; /* The transactional id, or "producer:ID" if no coordinator lists one. */
-    int64_t producer_id;
-    enum transaction_status status; /* The worst status of any partition. */
-    const char *doubt;              /* Why the status is TRANSACTION_UNVERIFIED, or NULL. */
-    int32_t coordinator;            /* MODEL_NO_BROKER if no coordinator lists the producer. */
+    /* The transactional id, or "producer:ID" if no coordinator lists one. */
+    const char *name ROW(1, FIELD_NAME, HASHED("txn"));
+    int64_t producer_id ROW(2);
+    /* The worst status of any partition. */
+    enum transaction_status status ROW(3, FIELD_BOUNDED, .max = TRANSACTION_HANGING);
+    const char *doubt ROW(4, PUBLIC); /* Why the status is TRANSACTION_UNVERIFIED, or NULL. */
+    int32_t coordinator ROW(5);       /* MODEL_NO_BROKER if no coordinator lists the producer. */
     /* The coordinator reports these four. They are NULL or MODEL_UNKNOWN if it has not. */
-    const char *state;
-    int64_t producer_epoch;
-    int64_t timeout_ms;
-    int64_t started_ms;
-    struct transaction_partition *partitions; /* Sorted by topic and partition. */
+    const char *state ROW(6, PUBLIC);
+    int64_t producer_epoch ROW(7);
+    int64_t timeout_ms ROW(8);
+    int64_t started_ms ROW(9);
+    struct transaction_partition *partitions ROW(10); /* Sorted by topic and partition. */
     int partition_count;
 };
 

@@ -6,15 +6,15 @@
 
 /* See these fields in common/wire/schema/describe_statistics.msg. Times are Unix times, or 0. */
 struct partition_backup_health {
-    enum backup_check_state state;
-    int64_t checked_ms;
-    const char *message; /* May be NULL. */
-    int64_t purge_before_ms;
-    int64_t unknown_objects;
-    int64_t loss_point_ms;
-    int64_t loss_start_offset;
-    int64_t loss_end_offset;
-    bool is_history_at_risk;
+    enum backup_check_state state ROW(1, FIELD_BOUNDED, .max = BACKUP_STATE_DAMAGED);
+    int64_t checked_ms ROW(2, FIELD_TIME);
+    const char *message ROW(3); /* May be NULL. */
+    int64_t purge_before_ms ROW(4, FIELD_QUANTITY);
+    int64_t unknown_objects ROW(5, FIELD_QUANTITY);
+    int64_t loss_point_ms ROW(6, FIELD_QUANTITY);
+    int64_t loss_start_offset ROW(7);
+    int64_t loss_end_offset ROW(8);
+    bool is_history_at_risk ROW(9);
 };
 
 /* The sum over a topic's partitions. It borrows from the topic. */

@@ -12,11 +12,14 @@
 
 /* The leader's view of a partition that is tiered or has remote.backup.target.ms. */
 struct partition_backup {
-    int64_t target_ms; /* May be MODEL_NONE. */
-    int64_t end_offset;
-    int64_t exposed_since_ms;               /* 0 if a restore would lack nothing. */
-    const char *error;                      /* May be NULL. */
-    struct partition_backup_health *health; /* May be NULL in a recording. */
+    int64_t target_ms ROW(4, FIELD_QUANTITY); /* May be MODEL_NONE. */
+    int64_t end_offset ROW(1, JSON("end_offset", COUNT, "A restore reaches this offset"));
+    /* 0 if a restore would lack nothing. */
+    int64_t exposed_since_ms
+        ROW(2, FIELD_TIME,
+            JSON("exposed_since_ms", TIME_OR_0, "When the oldest record beyond it arrived"));
+    const char *error ROW(3, JSON("error", TEXT, "Why the backup fails")); /* May be NULL. */
+    struct partition_backup_health *health ROW(5); /* May be NULL in a recording. */
 };
 
 /* The parent of a row of catalog_point_fields. */
@@ -26,26 +29,38 @@ struct backup_point_owner {
 };
 
 struct restore_note {
-    const char *text;
+    const char *text ROW(1, FIELD_NAME, JSON("description", TEXT, "One difference"));
 };
 
 /* One topic of DescribeRestores, summed over its partitions. fields.c describes the members. */
 struct model_restore {
-    const char *topic;
-    const char *key_prefix;
-    const char *cluster_id;
-    struct uuid source_id;
-    bool is_done;
-    bool is_taking_over;
-    bool has_omission;
-    int64_t at_ms; /* The value of --at, or 0. */
-    int64_t partitions_done;
-    int64_t total_bytes;
-    int64_t restored_bytes;
-    int64_t borrowed_segments;
-    int64_t aborted_count;
-    const char *error; /* May be NULL. */
-    struct restore_note *notes;
+    const char *topic ROW(1, FIELD_NAME, TOPIC);
+    const char *key_prefix ROW(2, FIELD_NAME, JSON("source", TEXT, "The source's key prefix"));
+    const char *cluster_id
+        ROW(3, FIELD_NAME, JSON("source_cluster_id", TEXT, "The source's cluster"));
+    struct uuid source_id ROW(4, JSON("source_topic_id", UUID, "The topic's id there"));
+    bool is_done ROW(5, JSON("done", FLAG, "Clients can use the topic"));
+    bool is_taking_over ROW(6);
+    bool has_omission ROW(14);
+    int64_t at_ms ROW(15, FIELD_TIME); /* The value of --at, or 0. */
+    int64_t partitions_done
+        ROW(7, FIELD_QUANTITY, JSON("partitions_done", COUNT, "Restored partitions"));
+    int64_t total_bytes
+        ROW(8, FIELD_QUANTITY, OUTPUT("total_bytes", BYTES, "of", "The data to restore"));
+    int64_t restored_bytes
+        ROW(9, FIELD_QUANTITY,
+            OUTPUT("restored_bytes", BYTES, "restored", "The data downloaded or borrowed"));
+    int64_t borrowed_segments
+        ROW(10, FIELD_QUANTITY,
+            OUTPUT("borrowed_segments", COUNT, "borrowed", "Segments that only the source has"));
+    int64_t aborted_count ROW(11, FIELD_QUANTITY,
+                              JSON("aborted_transactions", COUNT,
+                                   "Those without an outcome, once for each partition"));
+    /* May be NULL. */
+    const char *error ROW(12, JSON("error", TEXT, "Why the restore or the take-over fails"));
+    struct restore_note *notes
+        ROW(13, JSON("differences", LIST,
+                     "Up to 100 omissions, aborted transactions and changed offsets"));
     int note_count;
 };
 
@@ -58,22 +73,26 @@ enum backup_choice {
 };
 
 struct backup_restores {
-    struct model_restore *items; /* Sorted by topic. */
+    struct model_restore *items ROW(19); /* Sorted by topic. */
     int count;
 };
 
 struct backup_broker_facts {
-    const char *foreign_owner;     /* The other cluster that owns the key prefix, or NULL. */
-    const char *description_error; /* Why it cannot write the cluster's description, or NULL. */
+    const char *foreign_owner ROW(21); /* The other cluster that owns the key prefix, or NULL. */
+    /* Why it cannot write the cluster's description, or NULL. */
+    const char *description_error ROW(25);
 };
 
 struct backup_topic_facts {
-    int choice;        /* enum backup_choice */
+    int choice ROW(15); /* enum backup_choice */
     bool lacks_backup; /* Derived: other topics have a backup, and this one was not left out. */
 };
 
 struct backup_partition_facts {
-    struct partition_backup *backup; /* May be NULL. */
+    /* May be NULL. */
+    struct partition_backup *backup
+        ROW(14, .after = "tiering",
+            JSON("backup", OBJECT, "`null` unless the topic is tiered or has a backup target"));
 };
 
 extern const struct feature_facts backup_facts;

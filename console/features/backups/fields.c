@@ -18,87 +18,11 @@ static struct field_value list_findings(const struct model_topic *t, struct aren
 }
 
 /* clang-format off */
-#define OWNER struct partition_backup_health
-static struct field_table backup_health_fields = TABLE(
-    {1, AT(state), FIELD_BOUNDED, .max = BACKUP_STATE_DAMAGED},
-    {2, AT(checked_ms), FIELD_TIME},
-    {3, AT(message), FIELD_TEXT},
-    {4, AT(purge_before_ms), FIELD_QUANTITY},
-    {5, AT(unknown_objects), FIELD_QUANTITY},
-    {6, AT(loss_point_ms), FIELD_QUANTITY},
-    {7, AT(loss_start_offset), FIELD_NUMBER},
-    {8, AT(loss_end_offset), FIELD_NUMBER},
-    {9, AT(is_history_at_risk), FIELD_FLAG},
-);
-#undef OWNER
-
-#define OWNER struct partition_backup
-static struct field_table partition_backup_fields = TABLE(
-    {1, AT(end_offset), FIELD_NUMBER, JSON("end_offset", COUNT, "A restore reaches this offset")},
-    {2, AT(exposed_since_ms), FIELD_TIME,
-        JSON("exposed_since_ms", TIME_OR_0, "When the oldest record beyond it arrived")},
-    {3, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the backup fails")},
-    {4, AT(target_ms), FIELD_QUANTITY},
-    {5, AT(health), FIELD_OPTIONAL, .of = &backup_health_fields},
-);
-#undef OWNER
-
-#define OWNER struct restore_note
-static struct field_table note_fields = TABLE(
-    {1, AT(text), FIELD_NAME, JSON("description", TEXT, "One difference")},
-);
-#undef OWNER
-
-#define OWNER struct model_restore
-struct field_table restore_fields = TABLE(
-    {1, AT(topic), FIELD_NAME, TOPIC},
-    {2, AT(key_prefix), FIELD_NAME, JSON("source", TEXT, "The source's key prefix")},
-    {3, AT(cluster_id), FIELD_NAME, JSON("source_cluster_id", TEXT, "The source's cluster")},
-    {4, AT(source_id), FIELD_BYTES, JSON("source_topic_id", UUID, "The topic's id there")},
-    {5, AT(is_done), FIELD_FLAG, JSON("done", FLAG, "Clients can use the topic")},
-    {6, AT(is_taking_over), FIELD_FLAG},
-    {14, AT(has_omission), FIELD_FLAG},
-    {15, AT(at_ms), FIELD_TIME},
-    {7, AT(partitions_done), FIELD_QUANTITY, JSON("partitions_done", COUNT, "Restored partitions")},
-    {8, AT(total_bytes), FIELD_QUANTITY, OUTPUT("total_bytes", BYTES, "of", "The data to restore")},
-    {9, AT(restored_bytes), FIELD_QUANTITY,
-        OUTPUT("restored_bytes", BYTES, "restored", "The data downloaded or borrowed")},
-    {10, AT(borrowed_segments), FIELD_QUANTITY,
-        OUTPUT("borrowed_segments", COUNT, "borrowed", "Segments that only the source has")},
-    {11, AT(aborted_count), FIELD_QUANTITY,
-        JSON("aborted_transactions", COUNT, "Those without an outcome, once for each partition")},
-    {12, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the restore or the take-over fails")},
-    {13, LIST(notes, note_count), .of = &note_fields,
-        JSON("differences", LIST, "Up to 100 omissions, aborted transactions and changed offsets")},
-);
-#undef OWNER
-
-#define OWNER struct backup_restores
-struct field_table backup_restore_list_fields = TABLE(
-    {19, LIST(items, count), .of = &restore_fields},
-);
-#undef OWNER
-
-#define OWNER struct backup_broker_facts
-struct field_table backup_broker_fact_fields = TABLE(
-    {21, AT(foreign_owner), FIELD_TEXT},
-    {25, AT(description_error), FIELD_TEXT},
-);
-#undef OWNER
-
-#define OWNER struct backup_topic_facts
-struct field_table backup_topic_fact_fields = TABLE(
-    {15, AT(choice), FIELD_NUMBER},
-    {0, AT(lacks_backup), FIELD_FLAG},
-);
-#undef OWNER
-
-#define OWNER struct backup_partition_facts
-struct field_table backup_partition_fact_fields = TABLE(
-    {14, AT(backup), FIELD_OPTIONAL, .of = &partition_backup_fields, .after = "tiering",
-        JSON("backup", OBJECT, "`null` unless the topic is tiered or has a backup target")},
-);
-#undef OWNER
+struct field_table restore_fields = STORED_STRUCT(model_restore);
+struct field_table backup_restore_list_fields = STORED_STRUCT(backup_restores);
+struct field_table backup_broker_fact_fields = STORED_STRUCT(backup_broker_facts);
+struct field_table backup_topic_fact_fields = STORED_STRUCT(backup_topic_facts);
+struct field_table backup_partition_fact_fields = STORED_STRUCT(backup_partition_facts);
 
 #define OWNER struct model_topic
 GETTER(get_backup_state, backup_state_of(m, it))

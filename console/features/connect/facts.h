@@ -31,63 +31,70 @@ extern const char *const connect_state_names[CONNECT_FAILED + 1];
 
 /* The status of a task, or of the connector's own instance. Each text may be NULL. */
 struct connect_status {
-    int32_t task; /* -1 for the connector. */
-    enum connect_state state;
-    const char *worker;
-    const char *cause;
-    const char *trace;
+    int32_t task ROW(1); /* -1 for the connector. */
+    enum connect_state state ROW(2, FIELD_BOUNDED, .max = CONNECT_FAILED);
+    const char *worker ROW(3, HASHED("worker"));
+    const char *cause ROW(4);
+    const char *trace ROW(5);
 };
 
 struct connect_topic {
-    const char *name;
+    const char *name ROW(1, FIELD_NAME, TOPIC);
 };
 
 struct connect_setting {
-    const char *name;
+    const char *name ROW(0, FIELD_NAME);
     const char *value;
 };
 
 struct model_connector {
-    const char *id; /* "CLUSTER/NAME", or only the name in the default cluster. */
-    const char *cluster;
-    const char *name;
-    const char *type;
-    const char *class_name; /* May be NULL. */
-    const char *group;      /* NULL unless it is a sink. */
-    struct connect_status status;
-    struct connect_status *tasks;
+    /* "CLUSTER/NAME", or only the name in the default cluster. */
+    const char *id ROW(1, FIELD_NAME, HASHED("connector"));
+    const char *cluster ROW(2, FIELD_NAME, HASHED("connect"));
+    const char *name ROW(3, FIELD_NAME, HASHED("connector"));
+    const char *type ROW(4, FIELD_NAME, PUBLIC);
+    const char *class_name ROW(5, HASHED("class")); /* May be NULL. */
+    const char *group ROW(10, HASHED("group"));     /* NULL unless it is a sink. */
+    struct connect_status status ROW(6);
+    struct connect_status *tasks ROW(7);
     int task_count;
-    struct connect_topic *topics;
+    struct connect_topic *topics ROW(8);
     int topic_count;
-    bool has_topics;      /* The topics are known. */
-    int64_t last_seen_ms; /* 0 unless its cluster has stopped responding. */
+    bool has_topics ROW(9);                   /* The topics are known. */
+    int64_t last_seen_ms ROW(11, FIELD_TIME); /* 0 unless its cluster has stopped responding. */
     /* Sorted and masked. Only the connector that is being described has it; it is not recorded. */
     struct connect_setting *config;
     int config_count;
 };
 
 struct connect_cluster {
-    const char *name;
-    const char *error; /* Why the latest request for its connectors failed, or NULL. */
-    int64_t read_ms;   /* 0 until such a request succeeds. */
+    const char *name ROW(1, FIELD_NAME, HASHED("connect"));
+    const char *error ROW(2); /* Why the latest request for its connectors failed, or NULL. */
+    int64_t read_ms ROW(3, FIELD_TIME); /* 0 until such a request succeeds. */
 };
 
 struct connect_offset {
-    const char *partition;
-    const char *offset; /* May be NULL. */
+    const char *partition ROW(0, FIELD_NAME,
+                              OUTPUT("partition", TEXT, "partition",
+                                     "A sink's `TOPIC-PARTITION`, or a source's partition as JSON "
+                                     "in the worker's key order"));
+    /* May be NULL. */
+    const char *offset ROW(0, OUTPUT("offset", TEXT, "offset", "A number or an object, as JSON"));
 };
 
 struct connect_plugin {
-    const char *cluster;
-    const char *class_name;
-    const char *type;
-    const char *version; /* May be NULL. */
+    const char *cluster
+        ROW(0, FIELD_NAME, OUTPUT("cluster", TEXT, "cluster", "The Connect cluster"));
+    const char *class_name ROW(0, FIELD_NAME, OUTPUT("class", TEXT, "class", "The Java class"));
+    const char *type ROW(0, OUTPUT("type", TEXT, "type", "Such as `sink` or `converter`"));
+    /* May be NULL. */
+    const char *version ROW(0, OUTPUT("version", TEXT, "version", "The plug-in's version"));
 };
 
 struct model_connect {
-    struct connect_cluster *clusters;
+    struct connect_cluster *clusters ROW(1);
     int cluster_count;
-    struct model_connector *connectors; /* Sorted by id. */
+    struct model_connector *connectors ROW(2); /* Sorted by id. */
     int connector_count;
     /* The rest is read on demand, and is not recorded. */
     const char *offsets_of; /* The connector as poll_scope names it, or NULL. */
@@ -98,7 +105,7 @@ struct model_connect {
 };
 
 struct connect_cluster_facts {
-    struct model_connect *polled; /* NULL unless Kafka Connect is polled. */
+    struct model_connect *polled ROW(20); /* NULL unless Kafka Connect is polled. */
 };
 
 struct connect_topic_facts {

@@ -11,26 +11,28 @@
 
 /* The members are those of mirror_topic in describe_statistics.msg, as of the last summary. */
 struct topic_mirror {
-    const char *source_cluster_id;
-    struct uuid source_topic_id;
-    enum mirror_status status;
-    int32_t status_partitions;
-    int32_t unknown_partitions;
-    int64_t lag_records;
-    int64_t lag_ms;
-    int64_t report_age_ms;
-    int64_t first_copy_records;
-    const char *text; /* The mirror's own words, which are untrusted, or NULL. */
-    int32_t text_partition;
+    const char *source_cluster_id ROW(1, FIELD_NAME, HASHED("cluster"));
+    struct uuid source_topic_id ROW(2);
+    enum mirror_status status ROW(3, FIELD_BOUNDED, .max = MIRROR_STATUS_COUNT - 1);
+    int32_t status_partitions ROW(4, FIELD_BOUNDED, .max = INT32_MAX);
+    int32_t unknown_partitions ROW(5, FIELD_BOUNDED, .max = INT32_MAX);
+    int64_t lag_records ROW(6, FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY);
+    int64_t lag_ms ROW(7, FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY);
+    int64_t report_age_ms ROW(8, FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY);
+    int64_t first_copy_records ROW(9, FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY);
+    const char *text ROW(10); /* The mirror's own words, which are untrusted, or NULL. */
+    int32_t text_partition ROW(11, FIELD_BOUNDED, .max = INT32_MAX);
 };
 
-struct mirror_topic_facts {
-    struct topic_mirror *mirror; /* NULL unless it is a mirror topic. */
+struct mirrored_topic_facts {
+    struct topic_mirror *mirror ROW(16); /* NULL unless it is a mirror topic. */
 };
 
 struct mirrors_summary {
-    int64_t read_ms;       /* When a broker last summarized the mirror topics, or 0. */
-    int32_t omitted_count; /* The mirror topics that did not fit into that summary. */
+    /* When a broker last summarized the mirror topics, or 0. */
+    int64_t read_ms ROW(41, FIELD_TIME);
+    /* The mirror topics that did not fit into that summary. */
+    int32_t omitted_count ROW(42, FIELD_BOUNDED, .max = INT32_MAX);
 };
 
 extern const struct feature_facts mirror_facts;
@@ -39,7 +41,7 @@ extern const struct health_condition mirror_conditions[];
 extern struct field_table mirror_topic_fact_fields, mirrors_summary_fields;
 extern struct field_table mirror_fields; /* Of a model_topic. */
 
-static inline struct mirror_topic_facts *mirror_facts_of(const struct model_topic *t)
+static inline struct mirrored_topic_facts *mirror_facts_of(const struct model_topic *t)
 {
     return facts_of(&mirror_topic_fact_fields, t);
 }

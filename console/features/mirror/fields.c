@@ -3,34 +3,8 @@
 #include "console/features/mirror/facts.h"
 
 /* clang-format off */
-#define OWNER struct topic_mirror
-static struct field_table topic_mirror_fields = TABLE(
-    {1, AT(source_cluster_id), FIELD_NAME, HASHED("cluster")},
-    {2, AT(source_topic_id), FIELD_BYTES},
-    {3, AT(status), FIELD_BOUNDED, .max = MIRROR_STATUS_COUNT - 1},
-    {4, AT(status_partitions), FIELD_BOUNDED, .max = INT32_MAX},
-    {5, AT(unknown_partitions), FIELD_BOUNDED, .max = INT32_MAX},
-    {6, AT(lag_records), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
-    {7, AT(lag_ms), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
-    {8, AT(report_age_ms), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
-    {9, AT(first_copy_records), FIELD_BOUNDED, .max = FIELD_MAX_QUANTITY},
-    {10, AT(text), FIELD_TEXT},
-    {11, AT(text_partition), FIELD_BOUNDED, .max = INT32_MAX},
-);
-#undef OWNER
-
-#define OWNER struct mirror_topic_facts
-struct field_table mirror_topic_fact_fields = TABLE(
-    {16, AT(mirror), FIELD_OPTIONAL, .of = &topic_mirror_fields},
-);
-#undef OWNER
-
-#define OWNER struct mirrors_summary
-struct field_table mirrors_summary_fields = TABLE(
-    {41, AT(read_ms), FIELD_TIME},
-    {42, AT(omitted_count), FIELD_BOUNDED, .max = INT32_MAX},
-);
-#undef OWNER
+struct field_table mirror_topic_fact_fields = STORED_STRUCT(mirrored_topic_facts);
+struct field_table mirrors_summary_fields = STORED_STRUCT(mirrors_summary);
 
 #define OWNER struct model_topic
 #define OF_MIRROR(member, otherwise) (mirror_of(it) != NULL ? mirror_of(it)->member : (otherwise))

@@ -1,11 +1,16 @@
 /* The notation of the field tables, for the files that define them only. OWNER is the table's
  * struct.
  *
+ * A STORED_TABLE describes a struct of the snapshot, and has a row for each member (field_row.h).
+ * The rows that it lists come first, so it can add computed values and order the output. Without
+ * such rows, write STORED_STRUCT(name), and that only if code needs the table. Both belong in a
+ * file whose name ends with fields.c. A TABLE has only the listed rows.
+ *
  * A row starts with the source of its value:
- *   tag, AT(member), kind, initial   A stored member. Every member has exactly one such row.
- *   MEMBER(a.b)                      A part of a member, or a member outside of snapshots.
- *   DERIVED(getter)                  A computed value.
- * A stored number may name the METRIC of a broker or log directory that fills it.
+ *   AT(member)        In a STORED_TABLE, the member's row.
+ *   MEMBER(a.b)       Any other member, or a part of one.
+ *   DERIVED(getter)   A computed value.
+ *   tag, OFFSET_OF(member), kind, ...   As ROW(), for a number in a struct of common/.
  * A row may end with where the value appears: in JSON, in a COLUMN, or as OUTPUT in both.
  *
  * JSON has the order of the rows, and a recording that of the tags. The tag of a sample time must
@@ -13,23 +18,35 @@
 #pragma once
 
 #include "console/core/snapshot/field_value.h"
+#include "console/core/snapshot/members.h"
 
 /* clang-format off */
-#define SIZE(member) sizeof(((OWNER *)NULL)->member)
-#define AT(member) .offset = offsetof(OWNER, member), SIZE(member), 1
-#define ARRAY(member) \
-    .offset = offsetof(OWNER, member), SIZE(member[0]), SIZE(member) / SIZE(member[0])
-#define LIST(member, count) AT(member), FIELD_LIST, .count_offset = offsetof(OWNER, count)
+#define MEMBER_IN(type, member) .offset = offsetof(type, member), sizeof(((type *)NULL)->member), 1
+#define ARRAY_IN(type, member) \
+    .offset = offsetof(type, member), sizeof(((type *)NULL)->member[0]), \
+    sizeof(((type *)NULL)->member) / sizeof(((type *)NULL)->member[0])
+#define OFFSET_OF(member) MEMBER_IN(OWNER, member)
 #define METRIC(series) .metric = series
 #define PUBLIC .redaction = REDACT_NOTHING
 #define TOPIC .redaction = REDACT_TOPIC
 #define HASHED(word) .redaction = REDACT_NAME, .prefix = word
-#define TABLE(...) \
-    {sizeof(OWNER), &(OWNER){0}, .rows = (const struct field[]){__VA_ARGS__ {.kind = FIELD_END}}}
-/* For a struct that has no pointers and is not recorded. */
-#define OPAQUE(type) {sizeof(type), &(type){0}, .rows = &(const struct field){.kind = FIELD_END}}
+#define TABLE_OF(type, stored, ...) {sizeof(type), &(type){0}, .is_stored = stored, \
+    .rows = (const struct field[]){__VA_ARGS__ {.kind = FIELD_END}}}
+#define TABLE(...) TABLE_OF(OWNER, false, __VA_ARGS__)
 
-#define MEMBER(member) AT(member), FIELD_DERIVED
+/* These paste the name of OWNER, without "struct", into that of a macro of members.h. */
+#define WITHOUT_struct
+#define OWNER_NAME(owner) PASTE_NAME(WITHOUT_, owner)
+#define PASTE_NAME(prefix, name) prefix##name
+#define PASTE_MEMBERS(name) PASTE_EXPANDED_MEMBERS(name)
+#define PASTE_EXPANDED_MEMBERS(name) MEMBERS_##name
+#define PASTE_MEMBER(name, member) PASTE_EXPANDED_MEMBER(name, member)
+#define PASTE_EXPANDED_MEMBER(name, member) MEMBER_##name##_##member
+#define STORED_TABLE(...) TABLE_OF(OWNER, true, __VA_ARGS__ PASTE_MEMBERS(OWNER_NAME(OWNER)))
+#define STORED_STRUCT(name) TABLE_OF(struct name, true, MEMBERS_##name)
+#define AT(member) PASTE_MEMBER(OWNER_NAME(OWNER), member)
+
+#define MEMBER(member) OFFSET_OF(member), FIELD_DERIVED
 #define DERIVED(getter) .kind = FIELD_DERIVED, .get = getter
 #define OUTPUT(name, unit, heading, description) .key = name, UNIT_##unit, heading, description
 #define JSON(name, unit, description) OUTPUT(name, unit, NULL, description)

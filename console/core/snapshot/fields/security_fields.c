@@ -33,32 +33,8 @@ static struct field_value list_entries(const struct model *m, const char *princi
 }
 
 /* clang-format off */
-#define OWNER struct acl
-static struct field_table acl_fields = TABLE(
-    {0, AT(id), FIELD_BYTES},
-    {0, AT(resource_type), FIELD_BYTES},
-    {0, AT(pattern_type), FIELD_BYTES},
-    {0, AT(operation), FIELD_BYTES},
-    {0, AT(permission_type), FIELD_BYTES},
-    {0, AT(resource_name), FIELD_TEXT},
-    {0, AT(principal), FIELD_TEXT},
-    {0, AT(host), FIELD_TEXT},
-);
-#undef OWNER
-
 #define OWNER struct security_entry
-struct field_table security_entry_fields = TABLE(
-    {0, AT(kind), FIELD_NUMBER},
-    {0, AT(name), FIELD_TEXT},
-    {0, AT(value), FIELD_TEXT},
-    {0, AT(principal), FIELD_TEXT},
-    {0, AT(mechanism), FIELD_NUMBER},
-    {0, AT(acl), FIELD_STRUCT, .of = &acl_fields},
-    {0, ARRAY(entity), FIELD_TEXT},
-    {0, AT(quota), FIELD_TEXT},
-    {0, AT(prefix), FIELD_TEXT},
-    {0, AT(used), FIELD_NUMBER},
-);
+struct field_table security_entry_fields = STORED_TABLE();
 
 GETTER(get_credential_mechanism, sasl_mechanism_name(it->mechanism))
 GETTER(get_credential_iterations, strtol(it->value, NULL, 10))
@@ -121,66 +97,31 @@ struct field_table user_fields = TABLE(
 );
 #undef OWNER
 
-#define OWNER struct security_list
-static struct field_table security_list_fields = TABLE(
-    {0, LIST(items, count), .of = &security_entry_fields},
-);
-#undef OWNER
-
 #define OWNER struct model_certificate
 GETTER(get_certificate_left, it->expires_ms - model_now_ms(m))
-struct field_table certificate_fields = TABLE(
-    {1, AT(broker), FIELD_NUMBER, JSON("broker", BROKER, "`null` for the console's own")},
-    {2, AT(subject), FIELD_NAME, HASHED("subject"),
-        OUTPUT("subject", TEXT, "issued to", "The subject")},
-    {3, AT(expires_ms), FIELD_TIME, OUTPUT("expires_ms", TIME_OR_0, "expires (UTC)", "The expiry")},
+struct field_table certificate_fields = STORED_TABLE(
+    {AT(broker), JSON("broker", BROKER, "`null` for the console's own")},
+    {AT(subject), OUTPUT("subject", TEXT, "issued to", "The subject")},
+    {AT(expires_ms), OUTPUT("expires_ms", TIME_OR_0, "expires (UTC)", "The expiry")},
     {DERIVED(get_certificate_left), COLUMN("left_ms", DURATION, "left")},
-    {4, AT(is_issuer), FIELD_FLAG},
-    {5, AT(expiring), FIELD_FLAG},
 );
 #undef OWNER
 
 #define OWNER struct model_token
 GETTER(get_token_left, it->expires_ms - model_now_ms(m))
 GETTER(get_token_renewable, (it->expires_ms > model_now_ms(m) ? it->max_ms : 0) - model_now_ms(m))
-struct field_table token_fields = TABLE(
-    {0, AT(id), FIELD_TEXT, OUTPUT("id", TEXT, "token id", "The token's id")},
-    {0, AT(owner), FIELD_TEXT, OUTPUT("owner", PRINCIPAL, "owner", "Its owner")},
-    {0, AT(requester), FIELD_TEXT, OUTPUT("requester", PRINCIPAL, "created by", "Its creator")},
-    {0, AT(renewers), FIELD_TEXT,
-        OUTPUT("renewers", TEXT, "renewers", "Principals, with `; ` between them")},
-    {0, AT(issued_ms), FIELD_TIME, OUTPUT("issued_ms", TIME_OR_0, "created (UTC)", "Its creation")},
-    {0, AT(expires_ms), FIELD_TIME, JSON("expires_ms", TIME_OR_0, "Its expiry")},
-    {0, AT(max_ms), FIELD_TIME, JSON("max_ms", TIME_OR_0, "The limit on renewals")},
+struct field_table token_fields = STORED_TABLE(
+    {AT(id), OUTPUT("id", TEXT, "token id", "The token's id")},
+    {AT(owner), OUTPUT("owner", PRINCIPAL, "owner", "Its owner")},
+    {AT(requester), OUTPUT("requester", PRINCIPAL, "created by", "Its creator")},
+    {AT(renewers), OUTPUT("renewers", TEXT, "renewers", "Principals, with `; ` between them")},
+    {AT(issued_ms), OUTPUT("issued_ms", TIME_OR_0, "created (UTC)", "Its creation")},
+    {AT(expires_ms), JSON("expires_ms", TIME_OR_0, "Its expiry")},
+    {AT(max_ms), JSON("max_ms", TIME_OR_0, "The limit on renewals")},
     {DERIVED(get_token_left), COLUMN("left_ms", DURATION, "left")},
     {DERIVED(get_token_renewable), COLUMN("renewable_ms", DURATION, "renewable")},
 );
 #undef OWNER
 
-#define OWNER struct policy_usage
-static struct field_table policy_usage_fields = TABLE(
-    {0, AT(prefix), FIELD_TEXT},
-    {0, AT(limit_bytes), FIELD_NUMBER},
-    {0, AT(disk_bytes), FIELD_NUMBER},
-    {0, AT(set_aside_bytes), FIELD_NUMBER},
-    {0, AT(is_complete), FIELD_FLAG},
-);
-#undef OWNER
-
-#define OWNER struct model_security
-struct field_table security_fields = TABLE(
-    {1, AT(restricted), FIELD_FLAG},
-    {2, LIST(certificates, certificate_count), .of = &certificate_fields},
-    {3, AT(describes_all), FIELD_FLAG},
-    {0, AT(reads_nothing), FIELD_FLAG},
-    /* Recordings are passed around, so they hold no users, ACLs, quotas or tokens. */
-    {0, LIST(tokens, token_count), .of = &token_fields},
-    {0, ARRAY(entries), FIELD_STRUCT, .of = &security_list_fields},
-    {0, AT(principal), FIELD_TEXT},
-    {0, AT(policy_warning), FIELD_TEXT},
-    {0, LIST(usages, usage_count), .of = &policy_usage_fields},
-    {0, AT(no_authorizer), FIELD_FLAG},
-    {0, AT(has_probed_authorizer), FIELD_FLAG},
-);
-#undef OWNER
+struct field_table security_fields = STORED_STRUCT(model_security);
 /* clang-format on */

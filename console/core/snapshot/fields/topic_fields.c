@@ -50,9 +50,6 @@ static struct field_value list_overrides(struct arena *arena, const struct model
 }
 
 /* clang-format off */
-
-static struct field_table sparkline_fields = OPAQUE(struct sparkline);
-
 #define OWNER struct model_replica /* Its parent is a model_partition. */
 GETTER(get_replica_end,
        value_sampled_at(it->end_offset, m, model_sampled_ms(m, at->parent, it->sampled_ms)))
@@ -63,13 +60,12 @@ GETTER(get_replica_lag_taken,
 GETTER(get_replica_lag_noise, model_lag_of(at->parent, it).noise)
 GETTER(get_replica_lag_ms, model_replica_progress_of(it)->lag_ms)
 GETTER(get_replica_arriving_bytes, model_replica_progress_of(it)->size_rate)
-struct field_table replica_fields = TABLE(
-    {1, AT(broker), FIELD_NUMBER, MODEL_NO_BROKER, OUTPUT("broker", ID, "broker", "Broker id")},
-    {2, AT(in_sync), FIELD_FLAG, JSON("in_sync", FLAG, "True if the replica is in the ISR")},
-    {4, AT(adding), FIELD_FLAG, JSON("adding", FLAG, "True while a reassignment adds it")},
-    {6, AT(removing), FIELD_FLAG, JSON("removing", FLAG, "True while a reassignment removes it")},
-    {10, AT(end_offset), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_replica_end,
-        JSON("end_offset", COUNT, "Log end offset")},
+struct field_table replica_fields = STORED_TABLE(
+    {AT(broker), OUTPUT("broker", ID, "broker", "Broker id")},
+    {AT(in_sync), JSON("in_sync", FLAG, "True if the replica is in the ISR")},
+    {AT(adding), JSON("adding", FLAG, "True while a reassignment adds it")},
+    {AT(removing), JSON("removing", FLAG, "True while a reassignment removes it")},
+    {AT(end_offset), .get = get_replica_end, JSON("end_offset", COUNT, "Log end offset")},
     {DERIVED(get_replica_lag),
         JSON("lag", COUNT, "The leader's log end offset minus `end_offset`, but never negative")},
     {DERIVED(get_replica_lag_taken),
@@ -79,20 +75,12 @@ struct field_table replica_fields = TABLE(
         "or the records are in flight")},
     {DERIVED(get_replica_lag_ms),
         JSON("lag_ms", ESTIMATE, "Time since the leader's log ended at `end_offset`")},
-    {7, AT(eligible), FIELD_FLAG, JSON("eligible", FLAG,
+    {AT(eligible), JSON("eligible", FLAG,
         "True if the replica is outside the ISR but is an eligible leader (KIP-966)")},
-    {12, AT(size_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
-        OUTPUT("size_bytes", BYTES, "size", "The replica's size")},
+    {AT(size_bytes), OUTPUT("size_bytes", BYTES, "size", "The replica's size")},
     {DERIVED(get_replica_arriving_bytes),
         JSON("arriving_bytes_per_second", BYTE_RATE, "Its copy rate during a reassignment")},
-    {14, AT(is_slow), FIELD_FLAG, JSON("slow", FLAG, "True for a slow follower in the ISR")},
-    {3, AT(offline), FIELD_FLAG},
-    {5, AT(added), FIELD_BOUNDED, .max = UINT8_MAX},
-    {8, AT(end_is_lower_bound), FIELD_FLAG},
-    {9, AT(caught_up), FIELD_FLAG},
-    {11, AT(sampled_ms), FIELD_SAMPLE_TIME},
-    {13, AT(progress), FIELD_OPTIONAL, .of = &progress_fields},
-    {0, AT(reported), FIELD_FLAG},
+    {AT(is_slow), JSON("slow", FLAG, "True for a slow follower in the ISR")},
 );
 #undef OWNER
 
@@ -111,34 +99,30 @@ GETTER(get_partition_local_start, tiering_local_start(it))
 GETTER(get_partition_state, model_fault_name(model_partition_fault(it)))
 GETTER(get_partition_age, it->sampled_ms == 0
        ? MODEL_UNKNOWN : model_now_ms(m) - model_sampled_ms(m, it, it->sampled_ms))
-struct field_table partition_fields = TABLE(
-    {0, AT(topic), FIELD_BYTES, .get = get_partition_topic,
-        OUTPUT("topic", TEXT, "topic", "The topic")},
-    {1, AT(partition), FIELD_NUMBER, OUTPUT("partition", ID, "part", "The partition")},
-    {2, AT(leader), FIELD_NUMBER, MODEL_NO_BROKER, .get = get_partition_leader,
+struct field_table partition_fields = STORED_TABLE(
+    {AT(topic), .get = get_partition_topic, OUTPUT("topic", TEXT, "topic", "The topic")},
+    {AT(partition), OUTPUT("partition", ID, "part", "The partition")},
+    {AT(leader), .get = get_partition_leader,
         OUTPUT("leader", ID, "leader",
         "The current leader, or `null` if the partition is offline")},
     {DERIVED(get_partition_preferred_leader),
         JSON("preferred_leader", BROKER, "The first replica")},
-    {3, AT(leader_epoch), FIELD_NUMBER, MODEL_UNKNOWN,
-        OUTPUT("leader_epoch", COUNT, "epoch", "The leader's epoch")},
-    {4, AT(log_start_offset), FIELD_NUMBER, MODEL_UNKNOWN,
+    {AT(leader_epoch), OUTPUT("leader_epoch", COUNT, "epoch", "The leader's epoch")},
+    {AT(log_start_offset),
         OUTPUT("log_start_offset", COUNT, "log start", "The leader's log start offset")},
-    {6, AT(stable_offset), FIELD_NUMBER, MODEL_UNKNOWN,
+    {AT(stable_offset),
         OUTPUT("last_stable_offset", COUNT, "LSO", "The leader's last stable offset")},
-    {5, AT(high_watermark), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_partition_high_watermark,
+    {AT(high_watermark), .get = get_partition_high_watermark,
         OUTPUT("high_watermark", COUNT, "HW", "The leader's high watermark")},
-    {8, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN,
-        OUTPUT("rate_milli", RECORD_RATE, "rec/s", "Produce rate")},
-    {9, AT(bytes_in_per_s), FIELD_NUMBER, MODEL_UNKNOWN, JSON("bytes_in_per_second", BYTE_RATE,
+    {AT(rate_milli), OUTPUT("rate_milli", RECORD_RATE, "rec/s", "Produce rate")},
+    {AT(bytes_in_per_s), JSON("bytes_in_per_second", BYTE_RATE,
         "Traffic from producers, as the leader counts it. Apache Kafka does not report it")},
-    {10, AT(bytes_out_per_s), FIELD_NUMBER, MODEL_UNKNOWN,
+    {AT(bytes_out_per_s),
         JSON("bytes_out_per_second", BYTE_RATE, "Traffic to consumers, likewise")},
-    {13, AT(tiering), FIELD_OPTIONAL, .of = &tiering_fields, .get = get_partition_tiering,
+    {AT(tiering), .get = get_partition_tiering,
         JSON("tiering", OBJECT,
         "`null` unless the topic is tiered. Apache Kafka reports only the offsets")},
-    {12, LIST(replicas, replica_count), .of = &replica_fields,
-        JSON("replicas", LIST, "The replicas")},
+    {AT(replicas), JSON("replicas", LIST, "The replicas")},
     {DERIVED(get_partition_state), JSON("state", TEXT,
         "`ok`, `slow-follower`, `under-replicated`, `under-min-isr` or `offline`")},
     {DERIVED(get_partition_traffic_in), COLUMN("traffic_in", BYTE_RATE, "bytes in")},
@@ -147,16 +131,6 @@ struct field_table partition_fields = TABLE(
     {DERIVED(get_partition_lag_bytes), COLUMN("lag_bytes", BYTES, "lag bytes")},
     {DERIVED(get_partition_local_start), COLUMN("local_start", COUNT, "local start")},
     {DERIVED(get_partition_age), COLUMN("age_ms", DURATION, "sample age")},
-    {7, AT(sampled_ms), FIELD_SAMPLE_TIME},
-    {11, AT(record_bytes), FIELD_BOUNDED, .max = INT32_MAX},
-    {0, AT(bytes_in), FIELD_NUMBER, MODEL_UNKNOWN},
-    {0, AT(bytes_out), FIELD_NUMBER, MODEL_UNKNOWN},
-    {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
-    {0, AT(needs_attention), FIELD_FLAG},
-    {0, AT(found_for_ms), FIELD_TIME},
-    {0, AT(found_offset), FIELD_NUMBER},
-    {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
-    {0, ARRAY(facts), FIELD_FACTS},
 );
 
 GETTER(get_reassignment_adding, list_reassigned(at, true))
@@ -171,18 +145,6 @@ struct field_table reassignment_fields = TABLE(
         OUTPUT("removing", VALUES, "removing", "The brokers that lose one")},
     {DERIVED(get_reassignment_replicas), .of = &replica_fields,
         JSON("replicas", LIST, "The replicas")},
-);
-#undef OWNER
-
-#define OWNER struct newest_record /* Its times are numbers, because an age changes in each poll. */
-static struct field_table newest_record_fields = TABLE(
-    {1, AT(requested_ms), FIELD_QUANTITY},
-    {2, AT(end_offset_sum), FIELD_NUMBER},
-    {3, AT(timestamp_ms), FIELD_QUANTITY},
-    {4, AT(missing_count), FIELD_NUMBER},
-    {5, AT(empty_since_ms), FIELD_QUANTITY},
-    {6, AT(lacks_empty_since), FIELD_FLAG},
-    {7, AT(was_empty), FIELD_FLAG},
 );
 #undef OWNER
 
@@ -207,19 +169,18 @@ GETTER(get_topic_records, topic_usage_count_records(it))
 GETTER(get_topic_idle, topic_usage_idle(m, it))
 GETTER(get_topic_readers, PARENT(topic_readers)->count)
 GETTER(get_topic_consumer_lag, PARENT(topic_readers)->lag)
-struct field_table topic_fields = TABLE(
-    {1, AT(name), FIELD_NAME, TOPIC, OUTPUT("topic", TEXT, "topic", "The name")},
-    {2, AT(id), FIELD_BYTES, JSON("topic_id", UUID, "The id")},
-    {3, AT(internal), FIELD_FLAG, JSON("internal", FLAG, "True for an internal topic")},
+struct field_table topic_fields = STORED_TABLE(
+    {AT(name), OUTPUT("topic", TEXT, "topic", "The name")},
+    {AT(id), JSON("topic_id", UUID, "The id")},
+    {AT(internal), JSON("internal", FLAG, "True for an internal topic")},
     {DERIVED(get_topic_partitions), OUTPUT("partitions", COUNT, "partitions", "Partition count")},
     {DERIVED(get_topic_replication_factor), OUTPUT("replication_factor", COUNT, "replicas",
         "Lowest replica count of any partition, excluding replicas that are being added")},
-    {6, AT(min_insync), FIELD_NUMBER, MODEL_UNKNOWN,
+    {AT(min_insync),
         OUTPUT("min_insync_replicas", COUNT, "min ISR", "The value of `min.insync.replicas`")},
-    {12, AT(retention_ms), FIELD_NUMBER, MODEL_UNKNOWN,
+    {AT(retention_ms),
         OUTPUT("retention_ms", DURATION, "retention",
         "The value of `retention.ms`; `null` if records do not expire")},
-    {13, AT(retention_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
     {DERIVED(get_topic_size_bytes), .is_exact_in_json = true, OUTPUT("size_bytes", BYTES, "size",
         "Total size of all replicas on the brokers' disks; `null` if any size is unknown")},
     {DERIVED(get_topic_tiering), .of = &topic_fields,
@@ -245,35 +206,18 @@ struct field_table topic_fields = TABLE(
         OUTPUT("consumer_lag", COUNT, "consumer lag",
         "The largest lag of one of those groups that is not idle, mirrored, muted or "
         "unsubscribed")},
-    {0, AT(overrides), FIELD_OPTIONAL, .of = &setting_list_fields, .get = get_topic_overrides,
+    {AT(overrides), .get = get_topic_overrides,
         OUTPUT("overrides", MAP, "overrides", "The topic-level settings")},
     {DERIVED(get_topic_state), OUTPUT("state", TEXT, "state",
         "Worst partition state: `ok`, `slow-follower`, `under-replicated`, `under-min-isr` or "
         "`offline`")},
-    {4, AT(error), FIELD_TEXT, PUBLIC,
+    {AT(error),
         JSON("error", TEXT, "Kafka's error name, if the topic is listed but cannot be described")},
     {DERIVED(get_topic_rate), COLUMN("rate_milli", RECORD_RATE, "rec/s")},
     {DERIVED(get_topic_traffic_in), COLUMN("traffic_in", BYTE_RATE, "bytes/s")},
     {DERIVED(get_topic_bytes_out), COLUMN("traffic_out", BYTE_RATE, "bytes out")},
-    {5, AT(denied), FIELD_FLAG},
-    {7, AT(throttled), FIELD_FLAG},
-    {8, LIST(partitions, partition_count), .of = &partition_fields},
-    {9, AT(unclean_election), FIELD_FLAG},
-    {10, AT(is_tiered), FIELD_FLAG},
-    {0, ARRAY(cleanup), FIELD_TEXT},
-    {0, AT(inherited_cleanup), FIELD_NUMBER},
-    {11, AT(unsafe_cleanup), FIELD_NUMBER},
-    {0, ARRAY(throttled_replicas), FIELD_TEXT},
-    {0, AT(advised_replicas), FIELD_NUMBER},
-    {0, AT(ignores_adding_replicas), FIELD_FLAG},
-    {14, AT(newest_record), FIELD_STRUCT, .of = &newest_record_fields},
-    {17, AT(responds_early), FIELD_FLAG},
-    {18, AT(acks_one_read_ms), FIELD_TIME},
-    {0, AT(has_acks_one_at_risk), FIELD_FLAG},
-    {0, AT(is_idle), FIELD_FLAG},
-    {0, AT(idle_not_preferred), FIELD_NUMBER},
-    {0, AT(recent_rates), FIELD_STRUCT, .of = &sparkline_fields},
-    {0, ARRAY(facts), FIELD_FACTS},
 );
 #undef OWNER
 /* clang-format on */
+
+struct field_table progress_fields = STORED_STRUCT(model_replica_progress);

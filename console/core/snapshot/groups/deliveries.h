@@ -9,21 +9,21 @@
 /* Of one partition, summed over its present and former leaders, or of a whole group. */
 struct model_deliveries {
     /* Records, by enum delivery_event. A broker that restarts takes its part of a total with it. */
-    int64_t totals[DELIVERY_EVENTS];
-    int64_t recent[DELIVERY_EVENTS];
-    int64_t last_ms[DELIVERY_EVENTS];
-    int64_t recent_since_ms;
-    int64_t discarded_offset; /* The last one, or MODEL_NONE. */
+    int64_t totals[DELIVERY_EVENTS] ROW(1, FIELD_QUANTITY);
+    int64_t recent[DELIVERY_EVENTS] ROW(2, FIELD_QUANTITY);
+    int64_t last_ms[DELIVERY_EVENTS] ROW(4, FIELD_QUANTITY);
+    int64_t recent_since_ms ROW(3, FIELD_TIME);
+    int64_t discarded_offset ROW(5, MODEL_NONE); /* The last one, or MODEL_NONE. */
     /* The group's settings at the last event; 0 before the first. */
-    int32_t count_limit;
-    int32_t lock_ms;
-    bool has_dead_letters;
-    int64_t acquired_count; /* The records that members hold now. */
+    int32_t count_limit ROW(6, FIELD_BOUNDED, .max = INT32_MAX);
+    int32_t lock_ms ROW(7, FIELD_BOUNDED, .max = INT32_MAX);
+    bool has_dead_letters ROW(8);
+    int64_t acquired_count ROW(9, FIELD_QUANTITY); /* The records that members hold now. */
     /* The oldest record that was delivered and is not finished, or MODEL_NONE. */
-    int64_t oldest_offset;
-    int64_t oldest_ms; /* Its first delivery by the present leader. */
-    int32_t oldest_delivery_count;
-    enum delivery_lock oldest_lock;
+    int64_t oldest_offset ROW(10, MODEL_NONE);
+    int64_t oldest_ms ROW(11, FIELD_TIME); /* Its first delivery by the present leader. */
+    int32_t oldest_delivery_count ROW(12, FIELD_BOUNDED, .max = INT16_MAX);
+    enum delivery_lock oldest_lock ROW(13, FIELD_BOUNDED, .max = DELIVERY_RENEWED);
 };
 
 struct group_deliveries {

@@ -20,12 +20,13 @@ enum obstacle_kind {
 };
 
 struct group_obstacle {
-    enum obstacle_kind kind;
-    const char *topic; /* The first topic that has this obstacle, or "". */
-    int topic_count;   /* The number of such topics. */
+    enum obstacle_kind kind ROW(1, FIELD_BOUNDED, .max = OBSTACLE_KIND_COUNT - 1);
+    /* The first topic that has this obstacle, or "". */
+    const char *topic ROW(2, FIELD_NAME, TOPIC);
+    int topic_count ROW(3, FIELD_BOUNDED, .max = INT32_MAX); /* The number of such topics. */
     /* The partitions of `topic` that exist, or that have share state, and the number needed. */
-    int32_t partitions;
-    int32_t required;
+    int32_t partitions ROW(4, FIELD_BOUNDED, .max = INT32_MAX);
+    int32_t required ROW(5, FIELD_BOUNDED, .max = INT32_MAX);
     int64_t since_ms; /* Since when the console has seen any obstacle. */
 };
 

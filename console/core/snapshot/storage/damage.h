@@ -15,43 +15,45 @@ enum damage_state {
 
 /* The offsets [first_offset, next_offset) that one replica cannot read. None is negative. */
 struct damaged_range {
-    const char *topic;
-    int32_t partition;
-    int32_t broker;
-    enum damage_state state;
-    int64_t first_offset;
-    int64_t next_offset;
-    int64_t segment_offset; /* The base offset of the segment file, or -1 in remote storage. */
-    int64_t size_bytes;
-    int64_t found_ms;
+    const char *topic ROW(1, FIELD_NAME, TOPIC);
+    int32_t partition ROW(2);
+    int32_t broker ROW(3);
+    enum damage_state state ROW(4, FIELD_BOUNDED, .max = DAMAGE_STATES - 1);
+    int64_t first_offset ROW(5, FIELD_BOUNDED, .max = INT64_MAX);
+    int64_t next_offset ROW(6);
+    /* The base offset of the segment file, or -1 in remote storage. */
+    int64_t segment_offset ROW(7);
+    int64_t size_bytes ROW(8);
+    int64_t found_ms ROW(9, FIELD_TIME_OR_SENTINEL);
 };
 
 /* The followers in one directory that keep committed records which their leader lacks. The other
  * fields describe the first of them, if `count` is positive. */
 struct log_conflicts {
-    int32_t count;
-    const char *topic;
-    int32_t partition;
-    int64_t first_offset;
-    int64_t next_offset;
+    int32_t count ROW(1, FIELD_BOUNDED, .max = INT32_MAX);
+    const char *topic ROW(2, FIELD_NAME, TOPIC);
+    int32_t partition ROW(3);
+    int64_t first_offset ROW(4, FIELD_BOUNDED, .max = INT64_MAX);
+    int64_t next_offset ROW(5);
 };
 
 /* The counters and the scrubber's passes are counted from the start of the broker. */
 struct dir_integrity {
-    struct damaged_range *ranges;
+    struct damaged_range *ranges ROW(1);
     int range_count;
-    int64_t
-        unlisted_count; /* Ranges beyond the response's limit. None is worse than a listed one. */
-    int64_t found_count;
-    int64_t repaired_count;
-    int64_t skipped_count;
-    int64_t repaired_bytes;
-    int64_t rebuilt_files;
-    bool scrub_enabled;
-    int64_t scrub_checked_bytes; /* In the current pass. */
-    int64_t scrub_total_bytes;
-    int64_t scrub_completed_ms; /* When the last pass ended, or 0. */
-    struct log_conflicts conflicts;
+    /* Ranges beyond the response's limit. None is worse than a listed one. */
+    int64_t unlisted_count ROW(2, MODEL_UNKNOWN);
+    int64_t found_count ROW(3, MODEL_UNKNOWN, METRIC("barnabas_damage_found_total"));
+    int64_t repaired_count ROW(4, MODEL_UNKNOWN, METRIC("barnabas_damage_repaired_total"));
+    int64_t skipped_count ROW(5, MODEL_UNKNOWN, METRIC("barnabas_damage_skipped_total"));
+    int64_t repaired_bytes ROW(6, MODEL_UNKNOWN, METRIC("barnabas_damage_repaired_bytes_total"));
+    int64_t rebuilt_files ROW(7, MODEL_UNKNOWN, METRIC("barnabas_damage_rebuilt_files_total"));
+    bool scrub_enabled ROW(8);
+    int64_t scrub_checked_bytes ROW(9, MODEL_UNKNOWN); /* In the current pass. */
+    int64_t scrub_total_bytes ROW(10, MODEL_UNKNOWN);
+    /* When the last pass ended, or 0. */
+    int64_t scrub_completed_ms ROW(11, FIELD_TIME_OR_SENTINEL);
+    struct log_conflicts conflicts ROW(12);
 };
 
 /* A position in the ranges of all live brokers. A zeroed struct is the beginning. */

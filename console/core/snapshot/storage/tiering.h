@@ -10,8 +10,8 @@
 
 /* A failure that no success has followed yet. */
 struct tiering_failure {
-    int64_t since_ms;    /* 0 if there is no failure. */
-    const char *message; /* NULL if it is unknown. */
+    int64_t since_ms ROW(1, FIELD_TIME); /* 0 if there is no failure. */
+    const char *message ROW(2);          /* NULL if it is unknown. */
 };
 
 /* When a broker's new replicas skip the segments that are in remote storage (KIP-1023). */
@@ -24,13 +24,15 @@ enum tiering_skip {
 
 /* The leader's view of a partition of a tiered topic. */
 struct partition_tiering {
-    int64_t local_start_offset;
-    int64_t remote_end_offset; /* The offset after the last copied one, or MODEL_NONE. */
-    int64_t high_watermark;    /* When those offsets were listed. */
-    int64_t remote_bytes;
-    int64_t local_only_bytes; /* Of the segments that are not copied, with the active one. */
-    int64_t copy_lag_bytes;   /* The same without the active segment. */
-    struct tiering_failure failure;
+    int64_t local_start_offset ROW(1, MODEL_UNKNOWN);
+    /* The offset after the last copied one, or MODEL_NONE. */
+    int64_t remote_end_offset ROW(2, MODEL_UNKNOWN);
+    int64_t high_watermark ROW(3, MODEL_UNKNOWN); /* When those offsets were listed. */
+    int64_t remote_bytes ROW(4, MODEL_UNKNOWN);
+    /* Of the segments that are not copied, with the active one. */
+    int64_t local_only_bytes ROW(5, MODEL_UNKNOWN);
+    int64_t copy_lag_bytes ROW(6, MODEL_UNKNOWN); /* The same without the active segment. */
+    struct tiering_failure failure ROW(7);
 };
 
 /* Returns the partition's state, or a placeholder with unknown values. Never returns NULL. */
