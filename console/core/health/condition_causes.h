@@ -143,22 +143,12 @@ bool loop_is_full(const struct model *m, int32_t node);
 int loop_describe_causes(const struct model *m, const struct model_reason *r,
                          struct model_cause *out);
 
-/* set_aside_causes.c */
-
-int64_t set_aside_count_unexplained(const struct model *m);
-int64_t set_aside_count_kept(const struct model *m);
-void set_aside_describe_cause(const struct model *m, struct model_cause *out);
-
 /* tiering_causes.c */
 
 /* Counts the failing partitions, except those whose leader fails as a whole. */
 int64_t tiering_count_failing_partitions(const struct model *m);
 void tiering_describe_brokers(const struct model *m, struct model_cause *cause);
 void tiering_describe_partitions(const struct model *m, struct model_cause *cause);
-
-/* traffic_causes.c */
-
-void traffic_describe_imbalance(const struct model *m, struct model_cause *out);
 
 /* transaction_causes.c */
 

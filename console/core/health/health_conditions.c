@@ -8,12 +8,9 @@
 #include "console/core/feature.h"
 #include "console/core/health/client_failures.h"
 #include "console/core/health/group_causes.h"
-#include "console/core/health/planned_outage_causes.h"
 #include "console/core/health/voters.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/clients.h"
-#include "console/core/snapshot/healing.h"
-#include "console/core/snapshot/planned_outages.h"
 #include "console/core/snapshot/policy_usage.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/state_topics.h"
@@ -54,7 +51,6 @@ DEFINE_TEST(is_slow, model_broker, b, broker_is_slow(b, SLOW_RESPONSES));
 DEFINE_TEST(has_slow_disk, model_broker, b,
             broker_is_slow(b, SLOW_DISK) || (b->alive && broker_status_of(b)->hung_dir != NULL));
 DEFINE_TEST(is_slow_follower, model_broker, b, broker_is_slow(b, SLOW_FOLLOWER));
-DEFINE_TEST(is_overloaded, model_broker, b, b->overload_percent > 0);
 DEFINE_TEST(is_idle, model_broker, b, b->idle);
 DEFINE_TEST(has_failed, model_dir, d, d->error != NULL);
 DEFINE_TEST(is_nearly_full, model_dir, d, model_dir_used_percent(d) > HEALTH_DISK_PERCENT);
@@ -241,17 +237,6 @@ static void describe_losses(const struct model *m, struct model_cause *out)
     }
 }
 
-static int64_t count_interrupted(const struct model *m)
-{
-    return m->interrupted != NULL;
-}
-
-static void describe_interrupted(const struct model *m, struct model_cause *out)
-{
-    text_add(out->what, "%s", m->interrupted);
-    text_format(out->remedy, "%s", m->interrupted_advice);
-}
-
 static bool is_over_limit(struct policy_usage usage)
 {
     return model_known(usage.limit_bytes) && usage.disk_bytes > usage.limit_bytes;
@@ -274,34 +259,6 @@ static void describe_exceeded_policies(const struct model *m, struct model_cause
                      TEXT_SIZE(usage->set_aside_bytes));
         }
     }
-}
-
-/* A mark on a broker that is down appears as the obstacle of its rebuild. */
-static bool is_forgotten(const struct model *m, const struct model_maintenance *mark)
-{
-    enum { HOUR_MS = 3600000 };
-    return model_broker_is_alive(m, mark->broker) && m->taken_ms - mark->since_ms > HOUR_MS &&
-           planned_outage_find(m, mark->broker) == NULL;
-}
-
-static int64_t count_forgotten_marks(const struct model *m)
-{
-    const struct model_healing *h = model_healing_of(m);
-    return ARRAY_SUM(int64_t, mark, h->marks, h->mark_count, is_forgotten(m, mark));
-}
-
-static void describe_forgotten_mark(const struct model *m, struct model_cause *out)
-{
-    const struct model_healing *h = model_healing_of(m);
-    const struct model_maintenance *first =
-        ARRAY_FIND(mark, h->marks, h->mark_count, is_forgotten(m, mark));
-    ASSERT(first != NULL);
-    text_add(out->what, "broker %d has been in maintenance for %s", (int)first->broker,
-             TEXT_AGE(m->taken_ms - first->since_ms));
-    text_add(out->symptoms, "self-healing ignores %s running broker%s",
-             TEXT_COUNT(count_forgotten_marks(m)), text_plural(count_forgotten_marks(m)));
-    text_add(out->remedy, ": barnabas broker return-leaders %d", (int)first->broker);
-    cause_add_broker(out, first->broker);
 }
 
 static bool lacks_rack(const struct model_broker *b)
@@ -977,25 +934,6 @@ static const struct health_condition table[] = {
             .summary = "{{ $labels.instance }} cannot store the records of some producers.",
             .runbook = "`barnabas client list --failures` names the topics and the errors, and "
                 "`barnabas cluster check` the broker or disk that causes them."}},
-    [MODEL_REASON_UNEXPLAINED] = {
-        .key = "unexplained_data", .severity = MODEL_HEALTH_WARNING,
-        .what = "set-aside items unexplained",
-        .cause = "they may be the last copy of their records",
-        .advice = "see the reasons with: barnabas set-aside list",
-        .view = "set-aside", .name = "unexplained",
-        .count = set_aside_count_unexplained, .describe = set_aside_describe_cause,
-        .alerts[0] = {.name = "BarnabasUnexplainedData", .duration = "5m",
-            .expr = "barnabas_set_aside_unexplained_items > 0",
-            .summary = "{{ $labels.instance }} has data in {{ $labels.path }} that the metadata "
-                "cannot explain.",
-            .runbook = "The broker has [set aside](repair.md#set-aside-data) data "
-                "that may be the last copy, "
-                "and does not erase it by itself. `barnabas set-aside list` gives the reasons. "
-                "If the cluster runs with empty or old metadata, put the current metadata back. "
-                "If that is lost, [adopt the topics](runbooks.md#lost-metadata). Otherwise read "
-                "each item "
-                "with `barnabas set-aside consume ID`, and erase it with `barnabas set-aside "
-                "purge ID`."}},
     [MODEL_REASON_OVER_POLICY] = {
         .key = "policy_exceeded", .severity = MODEL_HEALTH_WARNING,
         .what = "policies over their totals",
@@ -1151,14 +1089,6 @@ static const struct health_condition table[] = {
         .view = "groups", .name = "blocked",
         .of_group = is_in_outage, .describe = describe_blocked_groups,
         .no_alert = "The alert of the outage fires."},
-    [MODEL_REASON_PLANNED_OUTAGE] = {
-        .key = "planned_outage", .severity = MODEL_HEALTH_OK,
-        .what = "planned outages",
-        .cause = "a console has marked a node for a restart or a retirement",
-        .advice = "wait; if that console has died, continue or end its run",
-        .view = "brokers", .unfiltered = true,
-        .count = planned_outage_causes_count, .describe_each = planned_outage_causes_describe,
-        .no_alert = "An operator has asked for it, and a node that stays down has its own alert."},
     [MODEL_REASON_HEALING] = {
         .key = "self_healing", .severity = MODEL_HEALTH_OK,
         .what = "self-healing notices",
@@ -1179,14 +1109,6 @@ static const struct health_condition table[] = {
             .summary = "The rebuild of lost replicas waits for an operator.",
             .runbook = "A broker or log directory has been gone for longer than the delay. If it "
                 "will not return soon, run `barnabas healing accept rebuild BROKER`."}},
-    [MODEL_REASON_INTERRUPTED] = {
-        .key = "change_interrupted", .severity = MODEL_HEALTH_OK,
-        .what = "changes interrupted",
-        .cause = "a change was stopped, or its console was closed",
-        .advice = "see: barnabas change list",
-        .view = "changes", .unfiltered = true,
-        .count = count_interrupted, .describe = describe_interrupted,
-        .no_alert = "Only the console's change journal records it."},
     [MODEL_REASON_GROUP_BEHIND] = {
         .key = "group_behind", .severity = MODEL_HEALTH_OK,
         .what = "groups falling behind",
@@ -1332,14 +1254,6 @@ static const struct health_condition table[] = {
                 "leader.",
             .runbook = "The load may be uneven. When all brokers are in sync, run `barnabas "
                 "partition elect`."}},
-    [MODEL_REASON_UNEVEN_TRAFFIC] = {
-        .key = "traffic_uneven", .severity = MODEL_HEALTH_OK,
-        .what = "brokers busy",
-        .cause = "a broker leads much more traffic than it has to",
-        .advice = "run: barnabas cluster balance-leaders --by traffic",
-        .view = "brokers", .name = "busy",
-        .of_broker = is_overloaded, .describe = traffic_describe_imbalance,
-        .no_alert = "The metrics do not tell whether other leaders would help."},
     [MODEL_REASON_THROTTLED] = {
         .key = "replication_throttled", .severity = MODEL_HEALTH_OK,
         .what = "topics throttled",
@@ -1388,28 +1302,6 @@ static const struct health_condition table[] = {
         .view = "brokers", .unfiltered = true,
         .count = count_missing_racks, .describe = describe_missing_rack,
         .no_alert = "No metric has the racks."},
-    [MODEL_REASON_PURGE] = {
-        .key = "purge_unfinished", .severity = MODEL_HEALTH_OK,
-        .what = "purges unfinished",
-        .cause = "a broker or the object store may still have records of a purged topic",
-        .advice = "see what they wait for: barnabas topic list --deleted",
-        .no_alert = "No metric counts purges."},
-    [MODEL_REASON_MAINTENANCE] = {
-        .key = "maintenance_forgotten", .severity = MODEL_HEALTH_OK,
-        .what = "brokers in maintenance",
-        .cause = "a running broker was marked over an hour ago, and would not be rebuilt",
-        .advice = "if the work is done, end the maintenance",
-        .view = "self-healing", .unfiltered = true,
-        .count = count_forgotten_marks, .describe = describe_forgotten_mark,
-        .no_alert = "No metric counts the marks."},
-    [MODEL_REASON_SET_ASIDE] = {
-        .key = "data_set_aside", .severity = MODEL_HEALTH_OK,
-        .what = "items set aside",
-        .cause = "brokers keep stray replicas or discarded records",
-        .advice = "see: barnabas set-aside list",
-        .view = "set-aside", .unfiltered = true,
-        .count = set_aside_count_kept, .describe = set_aside_describe_cause,
-        .no_alert = "The data expires by itself, and is erased when space is needed."},
     [MODEL_REASON_GROUP_CATCHING_UP] = {
         .key = "group_catching_up", .severity = MODEL_HEALTH_OK,
         .what = "groups catching up",

@@ -127,7 +127,6 @@ enum model_reason_id {
     MODEL_REASON_RETIRED_HOST,
     MODEL_REASON_LIMIT_EXHAUSTED,
     MODEL_REASON_WRITES_FAIL,
-    MODEL_REASON_UNEXPLAINED, /* Set-aside items may be the last copy of their records. */
     MODEL_REASON_OVER_POLICY, /* Topics use more disk space than their policy's total. */
     MODEL_REASON_LOOP_FULL,
     MODEL_REASON_DISK_AT_LIMIT,
@@ -140,10 +139,8 @@ enum model_reason_id {
     MODEL_REASON_COMPACTION_WAIT,
     MODEL_REASON_COMPACTION_STALLED,
     /* This condition and those below are informational and do not degrade the cluster's health. */
-    MODEL_REASON_GROUP_OUTAGE,   /* Groups are blocked by one of the conditions above. */
-    MODEL_REASON_PLANNED_OUTAGE, /* A console has marked a node for a restart or a retirement. */
-    MODEL_REASON_HEALING,        /* The controller moves replicas, proposes to, or cannot. */
-    MODEL_REASON_INTERRUPTED,    /* A change in this user's change journal is unfinished. */
+    MODEL_REASON_GROUP_OUTAGE, /* Groups are blocked by one of the conditions above. */
+    MODEL_REASON_HEALING,      /* The controller moves replicas, proposes to, or cannot. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_FLOODING, /* A client dominates a busy broker (clients.h). */
     MODEL_REASON_RECENT_FAILURES,
@@ -156,15 +153,11 @@ enum model_reason_id {
     MODEL_REASON_ACKS_ONE_AT_RISK, /* Topics refuse their acks=1 writes while a replica is down. */
     MODEL_REASON_IDLE,             /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,
-    MODEL_REASON_UNEVEN_TRAFFIC,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
     MODEL_REASON_DAMAGE_FOUND,
     MODEL_REASON_EXPIRY_DELAYED,
     MODEL_REASON_NO_RACK,
-    MODEL_REASON_PURGE,
-    MODEL_REASON_MAINTENANCE,
-    MODEL_REASON_SET_ASIDE, /* Brokers keep strays or discarded records. */
     MODEL_REASON_GROUP_CATCHING_UP,
     MODEL_REASON_GROUP_IDLE,
     MODEL_REASON_UNREAD,

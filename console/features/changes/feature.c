@@ -5,6 +5,7 @@
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
 #include "console/features/changes/commands.h"
+#include "console/features/changes/conditions.h"
 #include "console/features/changes/kinds.h"
 #include "console/features/changes/screens.h"
 #include "console/features/restart/restart.h"
@@ -63,4 +64,5 @@ const struct feature feature_changes = {
     .name = "changes",
     .grammar = &grammar,
     .screens = &screens,
+    .conditions = changes_conditions,
 };

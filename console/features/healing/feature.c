@@ -3,6 +3,7 @@
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
+#include "console/features/healing/conditions.h"
 #include "console/features/healing/kinds.h"
 #include "console/features/healing/screens.h"
 
@@ -81,4 +82,5 @@ const struct feature feature_healing = {
     .grammar = &grammar,
     .actions = actions,
     .screens = &screens,
+    .conditions = healing_conditions,
 };

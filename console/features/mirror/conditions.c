@@ -182,7 +182,7 @@ const struct health_condition mirror_conditions[] = {
             .runbook = "A failover would lose those records. The mirror may be catching up after "
                 "an outage. If the lag in `barnabas mirror list` keeps growing, see "
                 "[Mirrors](monitoring.md#mirrors)."}},
-    {.after = MODEL_REASON_SET_ASIDE,
+    {.after = MODEL_REASON_NO_RACK, .order = 3,
         .key = "mirror_notice", .severity = MODEL_HEALTH_OK,
         .what = "mirror topics with a notice",
         .cause = "the mirror works, and reports something such as a setting that it holds back",

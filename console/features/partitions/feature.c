@@ -9,6 +9,7 @@
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
 #include "console/features/partitions/commands.h"
+#include "console/features/partitions/conditions.h"
 #include "console/features/partitions/key_session.h"
 #include "console/features/partitions/kinds.h"
 #include "console/features/partitions/screens.h"
@@ -289,4 +290,5 @@ const struct feature feature_partitions = {
     .grammar = &grammar,
     .actions = actions,
     .screens = &screens,
+    .conditions = partitions_conditions,
 };

@@ -2,6 +2,7 @@
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
 #include "console/features/restart/commands.h"
+#include "console/features/restart/conditions.h"
 
 static const struct parameter restart_parameters[] = {
     {OPTION_BROKERS, STORED_IN(struct restart_options, brokers)},
@@ -68,4 +69,5 @@ static const struct feature_grammar grammar = {.commands = commands};
 const struct feature feature_restart = {
     .name = "restart",
     .grammar = &grammar,
+    .conditions = restart_conditions,
 };

@@ -5,6 +5,7 @@
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
 #include "console/features/records/records.h"
+#include "console/features/set_aside/conditions.h"
 #include "console/features/set_aside/kinds.h"
 #include "console/features/set_aside/screens.h"
 
@@ -75,4 +76,5 @@ const struct feature feature_set_aside = {
     .grammar = &grammar,
     .actions = actions,
     .screens = &screens,
+    .conditions = set_aside_conditions,
 };

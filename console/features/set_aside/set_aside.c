@@ -1,4 +1,5 @@
 /* The set-aside view: one row for each item of each broker. */
+#include "console/core/health/health_conditions.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
@@ -22,11 +23,11 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
+    bool only_unexplained = v->scope.reason == health_condition_find("unexplained_data");
     FOR_EACH(b, v->model->brokers, v->model->broker_count) {
         FOR_EACH(item, set_aside_report_of(b)->items, set_aside_report_of(b)->item_count) {
             if ((v->scope.topic == NULL || str_equal(v->scope.topic, item->topic)) &&
-                (v->scope.reason != MODEL_REASON_UNEXPLAINED ||
-                 item->state == SET_ASIDE_UNEXPLAINED)) {
+                (!only_unexplained || item->state == SET_ASIDE_UNEXPLAINED)) {
                 /* The row's name also orders the rows of a topic. */
                 const char *name = arena_printf(&v->arena, "%s %010lld %010d %s", item->topic,
                                                 (long long)item->partition, (int)b->id, item->id);

@@ -8,6 +8,7 @@
 #include "console/core/views/screens.h"
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/commands.h"
+#include "console/features/topics/conditions.h"
 #include "console/features/topics/kinds.h"
 #include "console/features/topics/screens.h"
 
@@ -124,4 +125,5 @@ const struct feature feature_topics = {
     .grammar = &grammar,
     .actions = actions,
     .screens = &screens,
+    .conditions = topics_conditions,
 };

@@ -120,17 +120,8 @@ static bool raise_on_broker(struct model *m, enum model_reason_id id)
     case MODEL_REASON_CLOCK:
         s->doubted_clocks[s->doubted_clock_count++] = 3;
         return true;
-    case MODEL_REASON_UNEVEN_TRAFFIC:
-        b->overload_percent = 60;
-        return true;
     case MODEL_REASON_NO_RACK:
         b->rack = "a";
-        return true;
-    case MODEL_REASON_UNEXPLAINED:
-        b->set_aside = NEW(set_aside_report, .unexplained.count = 1);
-        return true;
-    case MODEL_REASON_SET_ASIDE:
-        b->set_aside = NEW(set_aside_report, .kept.count = 1);
         return true;
     case MODEL_REASON_CERTIFICATE:
         m->security.certificates = NEW(model_certificate, 2, "CN=b", NOW_MS + 1, .expiring = true);
@@ -139,10 +130,6 @@ static bool raise_on_broker(struct model *m, enum model_reason_id id)
     case MODEL_REASON_FLOODING:
         m->clients = NEW(model_clients, .flood_count = 1);
         m->clients->floods = NEW(client_flood, .broker = 2, .user = "u", .host = "h");
-        return true;
-    case MODEL_REASON_MAINTENANCE:
-        m->healing = NEW(model_healing, .state = HEALING_ACTIVE, .mark_count = 1);
-        m->healing->marks = NEW(model_maintenance, 2, 1);
         return true;
     case MODEL_REASON_LINK_DOWN:
         *m->link_reports = (struct link_report){2, LINKS_READ, .problems = m->link_reports->working,
@@ -209,6 +196,25 @@ static bool raise_on_backup(struct model *m, enum model_reason_id id)
         return true;
     }
     return false;
+}
+
+static bool raise_by_feature(struct model *m, enum model_reason_id id)
+{
+    struct model_broker *b = model_find_broker(m, 2);
+    const char *key = health_condition_of(id)->key;
+    if (str_equal(key, "traffic_uneven")) {
+        b->overload_percent = 60;
+    } else if (str_equal(key, "unexplained_data")) {
+        b->set_aside = NEW(set_aside_report, .unexplained.count = 1);
+    } else if (str_equal(key, "data_set_aside")) {
+        b->set_aside = NEW(set_aside_report, .kept.count = 1);
+    } else if (str_equal(key, "maintenance_forgotten")) {
+        m->healing = NEW(model_healing, .state = HEALING_ACTIVE, .mark_count = 1);
+        m->healing->marks = NEW(model_maintenance, 2, 1);
+    } else {
+        return false;
+    }
+    return true;
 }
 
 static bool raise_by_acks_one(struct model *m, enum model_reason_id id)
@@ -283,7 +289,7 @@ static bool raise_by_restart(struct model *m, enum model_reason_id id)
     m->planned_outages = NEW(model_planned_outages, .count = 1);
     m->planned_outages->items =
         NEW(planned_outage, 2, .run_id = "r", .owner = "ops@bastion", .next_nodes = "");
-    return id == MODEL_REASON_PLANNED_OUTAGE;
+    return id == health_condition_find("planned_outage");
 }
 
 static bool raise_on_voter(struct model *m, enum model_reason_id id)
@@ -382,8 +388,9 @@ static struct row_counts check_problem_rows(struct model *m)
 static void test_every_named_object_is_a_problem_row(UNUSED void **state)
 {
     static bool (*const raise_functions[])(struct model *, enum model_reason_id) = {
-        raise_on_broker, raise_on_disk,   raise_on_mirror,   raise_on_partition, raise_on_voter,
-        raise_by_client, raise_by_report, raise_by_acks_one, raise_by_restart,   raise_on_backup};
+        raise_on_broker,  raise_on_disk,   raise_on_mirror, raise_on_partition,
+        raise_on_voter,   raise_by_client, raise_by_report, raise_by_acks_one,
+        raise_by_restart, raise_on_backup, raise_by_feature};
     /* These lines have only counts, or objects of other kinds. */
     static const char *const nameless[] = {"cluster_unreachable",  "no_quorum",
                                            "partitions_offline",   "waiting_for_disk_space",

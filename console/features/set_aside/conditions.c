@@ -1,24 +1,24 @@
 /* Describes the data that brokers have set aside. */
-#include "console/core/health/condition_causes.h"
+#include "console/features/set_aside/conditions.h"
 
 #include "common/base/runbooks.h"
 #include "console/base/advice.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 
-int64_t set_aside_count_unexplained(const struct model *m)
+static int64_t set_aside_count_unexplained(const struct model *m)
 {
     return ARRAY_SUM(int64_t, b, m->brokers, m->broker_count,
                      set_aside_report_of(b)->unexplained.count);
 }
 
-int64_t set_aside_count_kept(const struct model *m)
+static int64_t set_aside_count_kept(const struct model *m)
 {
     return ARRAY_SUM(int64_t, b, m->brokers, m->broker_count, set_aside_report_of(b)->kept.count);
 }
 
-void set_aside_describe_cause(const struct model *m, struct model_cause *out)
+static void set_aside_describe_cause(const struct model *m, struct model_cause *out)
 {
-    bool is_unexplained = out->reason == MODEL_REASON_UNEXPLAINED;
+    bool is_unexplained = out->reason == health_condition_find("unexplained_data");
     struct set_aside_tally sum = {0};
     char brokers[TEXT_MAX] = "";
     int broker_count = 0;
@@ -51,3 +51,36 @@ void set_aside_describe_cause(const struct model *m, struct model_cause *out)
                    ADVICE_NAME(sum.unadoptable));
     }
 }
+
+/* clang-format off */
+const struct health_condition set_aside_conditions[] = {
+    {.after = MODEL_REASON_WRITES_FAIL,
+        .key = "unexplained_data", .severity = MODEL_HEALTH_WARNING,
+        .what = "set-aside items unexplained",
+        .cause = "they may be the last copy of their records",
+        .advice = "see the reasons with: barnabas set-aside list",
+        .view = "set-aside", .name = "unexplained",
+        .count = set_aside_count_unexplained, .describe = set_aside_describe_cause,
+        .alerts[0] = {.name = "BarnabasUnexplainedData", .duration = "5m",
+            .expr = "barnabas_set_aside_unexplained_items > 0",
+            .summary = "{{ $labels.instance }} has data in {{ $labels.path }} that the metadata "
+                "cannot explain.",
+            .runbook = "The broker has [set aside](repair.md#set-aside-data) data "
+                "that may be the last copy, "
+                "and does not erase it by itself. `barnabas set-aside list` gives the reasons. "
+                "If the cluster runs with empty or old metadata, put the current metadata back. "
+                "If that is lost, [adopt the topics](runbooks.md#lost-metadata). Otherwise read "
+                "each item "
+                "with `barnabas set-aside consume ID`, and erase it with `barnabas set-aside "
+                "purge ID`."}},
+    {.after = MODEL_REASON_NO_RACK, .order = 2,
+        .key = "data_set_aside", .severity = MODEL_HEALTH_OK,
+        .what = "items set aside",
+        .cause = "brokers keep stray replicas or discarded records",
+        .advice = "see: barnabas set-aside list",
+        .view = "set-aside", .unfiltered = true,
+        .count = set_aside_count_kept, .describe = set_aside_describe_cause,
+        .no_alert = "The data expires by itself, and is erased when space is needed."},
+    {},
+};
+/* clang-format on */

@@ -1,10 +1,11 @@
-#include "console/core/health/planned_outage_causes.h"
+/* Describes the nodes that a console has marked for a restart or a retirement. */
+#include "console/features/restart/conditions.h"
 
 #include "console/core/snapshot/planned_outages.h"
 
 enum { MAX_CAUSES = 4 };
 
-int64_t planned_outage_causes_count(const struct model *m)
+static int64_t planned_outage_causes_count(const struct model *m)
 {
     return planned_outages_of(m)->count;
 }
@@ -32,8 +33,8 @@ static void describe_mark(const struct model *m, const struct planned_outage *ma
 }
 
 /* The abandoned marks come first, because only they need an operator. */
-int planned_outage_causes_describe(const struct model *m, const struct model_reason *r,
-                                   struct model_cause *out)
+static int planned_outage_causes_describe(const struct model *m, const struct model_reason *r,
+                                          struct model_cause *out)
 {
     const struct model_planned_outages *all = planned_outages_of(m);
     int count = 0;
@@ -48,3 +49,17 @@ int planned_outage_causes_describe(const struct model *m, const struct model_rea
     }
     return count;
 }
+
+/* clang-format off */
+const struct health_condition restart_conditions[] = {
+    {.after = MODEL_REASON_GROUP_OUTAGE,
+        .key = "planned_outage", .severity = MODEL_HEALTH_OK,
+        .what = "planned outages",
+        .cause = "a console has marked a node for a restart or a retirement",
+        .advice = "wait; if that console has died, continue or end its run",
+        .view = "brokers", .unfiltered = true,
+        .count = planned_outage_causes_count, .describe_each = planned_outage_causes_describe,
+        .no_alert = "An operator has asked for it, and a node that stays down has its own alert."},
+    {},
+};
+/* clang-format on */

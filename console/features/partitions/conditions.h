@@ -1,0 +1,5 @@
+#pragma once
+
+#include "console/core/health/health_conditions.h"
+
+extern const struct health_condition partitions_conditions[];
