@@ -16,9 +16,9 @@
 #include "console/core/snapshot/totals.h"
 #include "console/core/term/column.h"
 #include "console/core/text/causes.h"
-#include "console/core/text/group_rebalance.h"
 #include "console/core/views/object_summary.h"
 #include "console/core/views/view.h"
+#include "console/features/groups/group_rebalance.h"
 #include "console/features/groups/screens.h"
 
 struct line {

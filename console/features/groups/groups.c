@@ -8,10 +8,10 @@
 #include "console/core/snapshot/totals.h"
 #include "console/core/term/chart.h"
 #include "console/core/term/column.h"
-#include "console/core/text/group_rebalance.h"
 #include "console/core/views/pane.h"
 #include "console/core/views/short_names.h"
 #include "console/core/views/view.h"
+#include "console/features/groups/group_rebalance.h"
 #include "console/features/groups/screens.h"
 
 DEFINE_CELL(protocol_value, struct model_group,

@@ -10,12 +10,12 @@
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/health/health_conditions.h"
-#include "console/core/health/hot_partition.h"
 #include "console/core/health/voters.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/term/column.h"
 #include "console/core/text/causes.h"
 #include "console/core/text/summary_fields.h"
+#include "console/features/overview/hot_partition.h"
 #include "console/features/overview/overview_internal.h"
 #include "console/features/overview/screens.h"
 

@@ -7,8 +7,8 @@
 #include "console/core/engine/kafka_command.h"
 #include "console/core/health/voters.h"
 #include "console/core/prediction/outage_report.h"
-#include "console/core/text/outage_text.h"
 #include "console/features/what_if/commands.h"
+#include "console/features/what_if/outage_text.h"
 #include "console/features/what_if/screens.h"
 
 enum { MAX_ROWS = 20 }; /* In each list of the table format. */

@@ -3,11 +3,11 @@
 #include "console/core/app/output/listing.h"
 #include "console/core/prediction/outage_report.h"
 #include "console/core/term/column.h"
-#include "console/core/text/outage_text.h"
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 #include "console/features/transactions/transactions.h"
 #include "console/features/what_if/commands.h"
+#include "console/features/what_if/outage_text.h"
 #include "console/features/what_if/screens.h"
 
 /* The number in the id of a row that is not a partition. */

@@ -20,8 +20,8 @@
 #include "console/core/snapshot/fields.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/text/causes.h"
-#include "console/core/text/outage_text.h"
 #include "console/features/restart/restart_command.h"
+#include "console/features/what_if/outage_text.h"
 #include "tests/support/test_main.h"
 
 enum { NOW_MS = 1000000 };

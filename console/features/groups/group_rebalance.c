@@ -1,4 +1,4 @@
-#include "console/core/text/group_rebalance.h"
+#include "console/features/groups/group_rebalance.h"
 
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/snapshot/groups/group_type.h"

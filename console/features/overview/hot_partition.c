@@ -1,4 +1,4 @@
-#include "console/core/health/hot_partition.h"
+#include "console/features/overview/hot_partition.h"
 
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/throughput.h"

@@ -1,4 +1,4 @@
-#include "console/core/text/outage_text.h"
+#include "console/features/what_if/outage_text.h"
 
 #include "console/core/health/voters.h"
 
