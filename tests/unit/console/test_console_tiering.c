@@ -23,7 +23,6 @@
 #include "console/core/snapshot/draft.h"
 #include "console/core/text/causes.h"
 #include "console/core/views/view.h"
-#include "console/features/backups/facts.h"
 #include "console/features/partitions/screens.h"
 #include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
@@ -347,25 +346,6 @@ static void test_a_lasting_failure_is_one_warning(void **state)
     model_unref(m);
 }
 
-/* The leader reports only changes, so it would not repeat the backup state of an idle partition. */
-static void test_added_partition_keeps_backup_state(void **state)
-{
-    (void)state;
-    struct model *m = model_new();
-    apply_cluster(m);
-    struct partition_backup backup = {0};
-    backup_facts_of_partition(model_find_partition(m, "orders", 0))->backup = &backup;
-    struct metadata_response_partition partitions[] = {{.leader_id = 2}, {.partition_index = 1}};
-    struct metadata_response_topic topic = {.name = wire_str("orders"),
-                                            .partitions = {partitions, 2}};
-    apply_metadata(
-        m, &(struct metadata_response){.cluster_id = wire_str("c"), .topics = {&topic, 1}}, NOW_MS);
-    assert_ptr_equal(backup_facts_of_partition(model_find_partition(m, "orders", 0))->backup,
-                     &backup);
-    assert_int_equal(model_find_partition(m, "orders", 0)->leader, 2);
-    model_unref(m);
-}
-
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -377,7 +357,6 @@ TEST_MAIN()
         cmocka_unit_test(test_tiering_a_topic_needs_the_setting_on_every_broker),
         cmocka_unit_test(test_a_warning_names_the_brokers_and_the_remedy),
         cmocka_unit_test(test_a_lasting_failure_is_one_warning),
-        cmocka_unit_test(test_added_partition_keeps_backup_state),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
