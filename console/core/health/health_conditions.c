@@ -11,7 +11,6 @@
 #include "console/core/health/voters.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/clients.h"
-#include "console/core/snapshot/policy_usage.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/state_topics.h"
 #include "console/core/snapshot/storage/damage.h"
@@ -234,30 +233,6 @@ static void describe_losses(const struct model *m, struct model_cause *out)
         text_add(out->symptoms, "%s%s", newest->loss_text,
                  most > 1 ? TEXT_FORMAT(" (the last of %s reports)", TEXT_COUNT(most)) : "");
         cause_add_quoted(out, m, newest->loss_text);
-    }
-}
-
-static bool is_over_limit(struct policy_usage usage)
-{
-    return model_known(usage.limit_bytes) && usage.disk_bytes > usage.limit_bytes;
-}
-
-static int64_t count_exceeded_policies(const struct model *m)
-{
-    return ARRAY_SUM(int64_t, usage, m->security.usages, m->security.usage_count,
-                     is_over_limit(*usage));
-}
-
-static void describe_exceeded_policies(const struct model *m, struct model_cause *out)
-{
-    text_add(out->what, "topics use more disk space than their policy's total");
-    FOR_EACH(usage, m->security.usages, m->security.usage_count) {
-        if (is_over_limit(*usage)) {
-            text_add(out->symptoms, "%s%s* has %s of %s per replica, including %s set aside",
-                     out->symptoms[0] != '\0' ? "; " : "", TEXT_SAFE(usage->prefix),
-                     TEXT_SIZE(usage->disk_bytes), TEXT_SIZE(usage->limit_bytes),
-                     TEXT_SIZE(usage->set_aside_bytes));
-        }
     }
 }
 
@@ -934,15 +909,6 @@ static const struct health_condition table[] = {
             .summary = "{{ $labels.instance }} cannot store the records of some producers.",
             .runbook = "`barnabas client list --failures` names the topics and the errors, and "
                 "`barnabas cluster check` the broker or disk that causes them."}},
-    [MODEL_REASON_OVER_POLICY] = {
-        .key = "policy_exceeded", .severity = MODEL_HEALTH_WARNING,
-        .what = "policies over their totals",
-        .cause = "active segments and set-aside data add to retention.bytes",
-        .advice = "purge deleted topics, lower segment.bytes, or raise total.retention.bytes; "
-            "see: barnabas policy list",
-        .view = "limits", .unfiltered = true,
-        .count = count_exceeded_policies, .describe = describe_exceeded_policies,
-        .no_alert = "No single node knows the disk space of a policy's topics."},
     [MODEL_REASON_LOOP_FULL] = {
         .key = "event_loop_full", .severity = MODEL_HEALTH_WARNING,
         .what = "event loops full",

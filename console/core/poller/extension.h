@@ -133,7 +133,7 @@ struct poll {
     uint64_t metadata_round; /* The last poll that received Metadata. */
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
-    uint64_t usage_round;    /* The last poll that measured the disk space of the policies. */
+    uint64_t set_aside_round; /* The last poll in which a feature needed the set-aside items. */
     uint64_t log_dirs_round; /* The last poll that requested the sizes of all replicas. */
     uint64_t settings_read_ms;
     uint64_t links_first_asked_ms;
@@ -193,3 +193,9 @@ bool poll_has_overdue_call(const struct poll *p, int32_t broker);
 /* Returns true if `broker` is live and has no such request. */
 bool poll_can_call(const struct poll *p, int32_t broker);
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part);
+
+/* Records the status of a listing of security entries. Returns true if its `count` entries should
+ * then be added. */
+bool poll_begin_security_listing(struct call *c, enum security_kind kind,
+                                 enum kafka_error error_code, size_t count);
+void poll_add_security_entry(struct model *m, struct security_entry e);

@@ -359,7 +359,7 @@ static void on_set_aside(struct call *c, const void *response)
 
 static bool needs_items(const struct poll *p)
 {
-    return poll_part_in_scope(p, MODEL_SET_ASIDE) || p->usage_round == p->round;
+    return poll_part_in_scope(p, MODEL_SET_ASIDE) || p->set_aside_round == p->round;
 }
 
 static void request_set_aside(struct poll *p, int32_t broker, struct wire_str cursor)

@@ -9,7 +9,6 @@
 #include "console/core/feature.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/links.h"
-#include "console/core/snapshot/policy_usage.h"
 
 /* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
  * controller. */
@@ -209,12 +208,9 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         }
         poll_request_tiering(p);
         request_links(p);
-        poll_request_set_aside(p); /* The policies decide whether the items are needed. */
+        poll_request_set_aside(p); /* It follows the stage that sets set_aside_round. */
         break;
     case STAGE_WATERMARKS:
-        if (p->usage_round == p->round) {
-            policy_usage_measure(p->draft);
-        }
         poll_request_watermarks(p);
         break;
     case STAGE_BACKLOGS:

@@ -1,12 +1,10 @@
-/* Polls SCRAM credentials, ACLs, quotas, policies and tokens while a view or an action needs them,
+/* Polls SCRAM credentials, ACLs and quotas while a view or an action needs them,
  * and copies what the connections know about identities into the snapshot. */
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_acls.h"
 #include "common/wire/messages/describe_client_quotas.h"
-#include "common/wire/messages/describe_delegation_token.h"
-#include "common/wire/messages/describe_policies.h"
 #include "common/wire/messages/describe_user_scram_credentials.h"
 #include "common/wire/node_conditions.h"
 #include "console/base/clock.h"
@@ -14,15 +12,12 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/outage_marks.h"
-#include "console/core/poller/responses/tokens.h"
-#include "console/core/snapshot/policy_usage.h"
 #include "console/core/text/security_syntax.h"
 
 enum { PROBE_EVERY_MS = 30000 };
 
-/* Records the status of a response. Returns true if its `count` entries should be added. */
-static bool begin_listing(struct call *c, enum security_kind kind, enum kafka_error error_code,
-                          size_t count)
+bool poll_begin_security_listing(struct call *c, enum security_kind kind,
+                                 enum kafka_error error_code, size_t count)
 {
     struct model *m = c->poll->draft;
     struct model_part *part = &m->parts[c->part];
@@ -38,7 +33,7 @@ static bool begin_listing(struct call *c, enum security_kind kind, enum kafka_er
     return error_code == KAFKA_NONE;
 }
 
-static void add_entry(struct model *m, struct security_entry e)
+void poll_add_security_entry(struct model *m, struct security_entry e)
 {
     struct security_list *list = &m->security.entries[e.kind];
     security_name_entry(&m->arena, &e);
@@ -50,7 +45,7 @@ static void on_users(struct call *c, const void *response)
     const struct describe_user_scram_credentials_response *r = response;
     struct model *m = c->poll->draft;
     size_t count = COUNT_NESTED(r->results, credential_infos);
-    if (!begin_listing(c, SECURITY_USER, r->error_code, count)) {
+    if (!poll_begin_security_listing(c, SECURITY_USER, r->error_code, count)) {
         return;
     }
     FOR_EACH_ITEM(user, r->results) {
@@ -62,7 +57,7 @@ static void on_users(struct call *c, const void *response)
             e.value =
                 arena_printf(&m->arena, "%d", (int)user->credential_infos.items[j].iterations);
             if (scram_key_size(e.mechanism) > 0) {
-                add_entry(m, e);
+                poll_add_security_entry(m, e);
             }
         }
     }
@@ -76,8 +71,8 @@ static void on_acls(struct call *c, const void *response)
     size_t count = COUNT_NESTED(r->resources, acls);
     m->security.has_probed_authorizer = true;
     m->security.no_authorizer = r->error_code == KAFKA_SECURITY_DISABLED;
-    if (!begin_listing(c, SECURITY_ACL, m->security.no_authorizer ? KAFKA_NONE : r->error_code,
-                       count)) {
+    if (!poll_begin_security_listing(
+            c, SECURITY_ACL, m->security.no_authorizer ? KAFKA_NONE : r->error_code, count)) {
         return;
     }
     FOR_EACH_ITEM(resource, r->resources) {
@@ -90,7 +85,7 @@ static void on_acls(struct call *c, const void *response)
             e.acl.host = wire_str_dup(&m->arena, acl->host);
             e.acl.operation = acl->operation;
             e.acl.permission_type = acl->permission_type;
-            add_entry(m, e);
+            poll_add_security_entry(m, e);
         }
     }
     security_sort(&m->security.entries[SECURITY_ACL]);
@@ -136,7 +131,7 @@ static void on_quotas(struct call *c, const void *response)
     const struct describe_client_quotas_response *r = response;
     struct model *m = c->poll->draft;
     size_t count = COUNT_NESTED(r->entries, values);
-    if (!begin_listing(c, SECURITY_QUOTA, r->error_code, count)) {
+    if (!poll_begin_security_listing(c, SECURITY_QUOTA, r->error_code, count)) {
         return;
     }
     FOR_EACH_ITEM(entry, r->entries) {
@@ -155,110 +150,16 @@ static void on_quotas(struct call *c, const void *response)
         for (int j = 0; j < entry->values.count; j++) {
             e.quota = wire_str_dup(&m->arena, entry->values.items[j].key);
             e.value = quota_value(&m->arena, entry->values.items[j].value);
-            add_entry(m, e);
+            poll_add_security_entry(m, e);
         }
     }
     security_sort(&m->security.entries[SECURITY_QUOTA]);
-}
-
-static void on_policies_failed(struct call *c, enum err error)
-{
-    c->optional = error == ERR_UNSUPPORTED;
-    if (c->optional) {
-        c->poll->draft->security.entries[SECURITY_POLICY].count = 0;
-        c->poll->draft->parts[c->part] =
-            (struct model_part){.error = "this broker or the active controller runs Apache Kafka, "
-                                         "where policies are off",
-                                .is_unsupported = true};
-    }
-}
-
-/* Lists the prefixes whose disk space the later stages measure. Until then, the old values stay. */
-static void on_policy_limits(struct call *c, const void *response)
-{
-    const struct describe_policies_response *r = response;
-    struct model *m = c->poll->draft;
-    struct policy_usage *usages = arena_array(&m->arena, (size_t)r->rules.count, sizeof *usages);
-    int count = 0;
-    FOR_EACH_ITEM(rule, r->rules) { /* They are sorted by prefix. */
-        if (count == 0 || !wire_str_is(rule->prefix, usages[count - 1].prefix)) {
-            usages[count] = policy_usage_of(m, wire_str_dup(&m->arena, rule->prefix));
-            usages[count++].limit_bytes = MODEL_NONE;
-        }
-        bool is_limit = wire_str_is(rule->name, "total.retention.bytes") && rule->used >= 0;
-        if (is_limit) {
-            usages[count - 1].limit_bytes = strtoll(wire_str_dup(&c->arena, rule->value), NULL, 10);
-        }
-        if ((is_limit || poll_part_in_scope(c->poll, MODEL_POLICIES)) &&
-            poll_part_in_scope(c->poll, MODEL_LOG_DIRS) && poll_call_is_current(c)) {
-            c->poll->usage_round = c->round;
-        }
-    }
-    m->security.usages = usages;
-    m->security.usage_count = count;
-}
-
-/* The health needs the totals only now and then. */
-static void request_policy_limits(struct poll *p)
-{
-    enum { EVERY_POLLS = 15 };
-    if ((p->round % EVERY_POLLS == 1 || p->on_demand) && !poll_part_in_scope(p, MODEL_POLICIES) &&
-        (p->scope.parts & MODEL_HEALTH_PARTS) == MODEL_HEALTH_PARTS &&
-        ARRAY_ANY(b, p->draft->brokers, p->draft->broker_count, b->reports_statistics)) {
-        struct call *c =
-            poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_POLICIES, MODEL_POLICIES, on_policy_limits);
-        c->optional = true;
-        c->destination = p->forwarder;
-        poll_call_send(c, 0);
-    }
-}
-
-static void on_policies(struct call *c, const void *response)
-{
-    const struct describe_policies_response *r = response;
-    struct model *m = c->poll->draft;
-    if (r->error_code == KAFKA_UNSUPPORTED_VERSION) {
-        on_policies_failed(c, ERR_UNSUPPORTED);
-    } else if (begin_listing(c, SECURITY_POLICY, r->error_code, (size_t)r->rules.count)) {
-        m->security.policy_warning = wire_str_dup(&m->arena, r->warning);
-        FOR_EACH_ITEM(rule, r->rules) {
-            add_entry(m, (struct security_entry){SECURITY_POLICY,
-                                                 .value = wire_str_dup(&m->arena, rule->value),
-                                                 .quota = wire_str_dup(&m->arena, rule->name),
-                                                 .prefix = wire_str_dup(&m->arena, rule->prefix),
-                                                 .used = rule->used < 0 ? MODEL_NONE : rule->used});
-        }
-        security_sort(&m->security.entries[SECURITY_POLICY]);
-        on_policy_limits(c, response);
-    }
-}
-
-DEFINE_ORDER(by_owner_and_age, struct model_token, strcmp(a->owner, b->owner),
-             COMPARE(a->issued_ms, b->issued_ms), strcmp(a->id, b->id));
-
-static void on_tokens(struct call *c, const void *response)
-{
-    const struct describe_delegation_token_response *r = response;
-    struct model *m = c->poll->draft;
-    struct model_security *s = &m->security;
-    apply_part_status(m, c->part, c->api->name, r->error_code, clock_ms());
-    if (tokens_explain_error(r->error_code) != NULL) {
-        m->parts[c->part].error = tokens_explain_error(r->error_code);
-    }
-    poll_keep_error(c);
-    s->token_count = r->tokens.count;
-    s->tokens = arena_array(&m->arena, (size_t)s->token_count + 1, sizeof *s->tokens);
-    for (int i = 0; i < s->token_count; i++) {
-        s->tokens[i] = tokens_read(&m->arena, &r->tokens.items[i]);
-    }
-    qsort(s->tokens, (size_t)s->token_count, sizeof *s->tokens, by_owner_and_age);
 }
 
 void poll_request_security(struct poll *p)
 {
     static const struct describe_user_scram_credentials_request all_users = {.users.count = 0};
     static const struct describe_client_quotas_request all_quotas = {.strict = false};
-    static const struct describe_policies_request all_policies;
     static const struct describe_acls_request all_acls = {.resource_type_filter = ACL_ANY,
                                                           .resource_name_filter.size = -1,
                                                           .pattern_type_filter = ACL_ANY,
@@ -273,23 +174,17 @@ void poll_request_security(struct poll *p)
         void (*handler)(struct call *c, const void *response);
     } listings[] = {{WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &all_users, on_users},
                     {WIRE_DESCRIBE_ACLS, 1, &all_acls, on_acls},
-                    {WIRE_DESCRIBE_CLIENT_QUOTAS, 0, &all_quotas, on_quotas},
-                    {WIRE_DESCRIBE_POLICIES, 0, &all_policies, on_policies},
-                    {WIRE_DESCRIBE_DELEGATION_TOKEN, 1, &tokens_request_all, on_tokens}};
-    struct model_security *s = &p->draft->security;
-    request_policy_limits(p);
-    for (int kind = 0; kind <= SECURITY_KINDS; kind++) {
+                    {WIRE_DESCRIBE_CLIENT_QUOTAS, 0, &all_quotas, on_quotas}};
+    for (int kind = 0; kind < (int)ARRAY_LENGTH(listings); kind++) {
         const struct listing *l = &listings[kind];
-        bool has_entries = kind < SECURITY_KINDS;
-        enum model_part_id part = has_entries ? security_kinds[kind].part : MODEL_TOKENS;
+        enum model_part_id part = security_kinds[kind].part;
         if (poll_part_in_scope(p, part)) {
             struct call *c = poll_call_new(p, ANY_BROKER, l->api_key, part, l->handler);
             memcpy(c->request, l->request, wire_message_size(c->api->request));
-            c->failed = kind == SECURITY_POLICY ? on_policies_failed : NULL;
             poll_call_send(c, l->min_version);
         } else {
             /* A later preview must not start from old entries. */
-            *(has_entries ? &s->entries[kind].count : &s->token_count) = 0;
+            p->draft->security.entries[kind].count = 0;
             p->draft->parts[part] = (struct model_part){.state = MODEL_UNREAD};
         }
     }

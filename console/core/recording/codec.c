@@ -8,6 +8,7 @@
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/fields.h"
+#include "console/core/snapshot/parts.h"
 #include "console/core/snapshot/shared_topics.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/timeline.h"
@@ -188,7 +189,7 @@ void recording_encode(const struct model *m, struct bytes *out)
     recorded.clients =
         clients_copy(&arena, m->clients, CLIENTS_RECORDED_MAX, CLIENT_PARTITIONS_RECORDED_MAX);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        if ((MODEL_SECURITY_PARTS >> i & 1) != 0) {
+        if (part_info_of((enum model_part_id)i)->is_private) {
             recorded.parts[i] = (struct model_part){.error = "recordings omit security data"};
         }
     }

@@ -65,17 +65,11 @@ enum model_part_id {
     MODEL_ACLS,
     MODEL_QUOTAS,
     MODEL_TRANSACTIONS, /* The list of all transactional ids. */
-    MODEL_TOKENS,       /* Delegation tokens. */
-    MODEL_HEALING,
+    MODEL_HEALING = 14,
     MODEL_POLICIES = 16,
     MODEL_SET_ASIDE = 18, /* The list of set-aside items. */
     MODEL_LINKS,          /* All links between the nodes, including those that work. */
     MODEL_PART_COUNT = 24 /* Including the numbers that are still free. */
-};
-/* These categories are polled only on demand, and are neither recorded nor part of the health. */
-enum {
-    MODEL_SECURITY_PARTS = 1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS |
-                           1u << MODEL_TOKENS | 1u << MODEL_POLICIES
 };
 
 /* Health conditions, most severe first. Each has a row in health_conditions.c. The numbers are
@@ -127,7 +121,6 @@ enum model_reason_id {
     MODEL_REASON_RETIRED_HOST,
     MODEL_REASON_LIMIT_EXHAUSTED,
     MODEL_REASON_WRITES_FAIL,
-    MODEL_REASON_OVER_POLICY, /* Topics use more disk space than their policy's total. */
     MODEL_REASON_LOOP_FULL,
     MODEL_REASON_DISK_AT_LIMIT,
     MODEL_REASON_FILE_DESCRIPTORS,
@@ -663,22 +656,10 @@ struct model_certificate {
     bool expiring ROW(5); /* It expires within certificate.warning.days. */
 };
 
-/* A delegation token, without its HMAC. Principals have the form "User:alice". */
-struct model_token {
-    const char *id;
-    const char *owner;
-    const char *requester; /* NULL before Kafka 3.3. */
-    const char *renewers;  /* Separated by "; ". */
-    int64_t issued_ms;
-    int64_t expires_ms;
-    int64_t max_ms; /* No renewal extends the token beyond this time. */
-};
-
-/* Recordings are passed around, so they hold no users, ACLs, quotas or tokens. */
+/* Recordings are passed around, so they hold no users, ACLs or quotas. */
 struct model_security {
     struct security_list entries[SECURITY_KINDS]; /* Sorted by security_sort(). */
     const char *principal;                        /* The console's own, or NULL if it is unknown. */
-    const char *policy_warning;                   /* Why policies may not be enforced, or NULL. */
     bool no_authorizer;
     bool has_probed_authorizer; /* DescribeAcls has been answered at least once. */
     /* The console lacks an operation on the cluster, so it is no super user. */
@@ -688,10 +669,6 @@ struct model_security {
     bool reads_nothing; /* The console may read no topic. */
     struct model_certificate *certificates ROW(2);
     int certificate_count;
-    struct model_token *tokens; /* Those that the console's user may see. */
-    int token_count;
-    struct policy_usage *usages; /* One for each prefix, sorted; see policy_usage.h. */
-    int usage_count;
 };
 
 /* Returns true if listings may lack topics or groups that the console's user must not see. */

@@ -31,22 +31,20 @@ static const struct part_info core_parts[] = {
     {MODEL_REASSIGNMENTS, .required_acls = "ListPartitionReassignments (DESCRIBE on the cluster)",
      .name = "reassignments", .is_checked = true, .changes_layout = true},
     {MODEL_USERS, .required_acls = "DescribeUserScramCredentials (DESCRIBE on the cluster)",
-     .name = "SCRAM credentials"},
-    {MODEL_ACLS, .required_acls = "DescribeAcls (DESCRIBE on the cluster)", .name = "ACLs"},
+     .name = "SCRAM credentials", .is_private = true},
+    {MODEL_ACLS, .required_acls = "DescribeAcls (DESCRIBE on the cluster)", .name = "ACLs",
+     .is_private = true},
     {MODEL_QUOTAS, .required_acls = "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)",
-     .name = "quotas"},
+     .name = "quotas", .is_private = true},
     {MODEL_TRANSACTIONS,
      .required_acls = "ListTransactions, DescribeTransactions (DESCRIBE on transactional "
                       "ids); to find hanging ones, DescribeProducers (READ on topics), "
                       "DescribeAcls (DESCRIBE on the cluster)",
      .is_checked = true},
-    {MODEL_TOKENS, .required_acls =
-                       "DescribeDelegationToken (for the tokens of others, DESCRIBE on them or "
-                       "DESCRIBE_TOKENS on their owners)"},
     {MODEL_HEALING, .required_acls = "DescribeSelfHealing (DESCRIBE on the cluster)",
      .name = "self-healing"},
     {MODEL_POLICIES, .required_acls = "DescribePolicies (DESCRIBE_CONFIGS on the cluster)",
-     .name = "policies"},
+     .name = "policies", .is_private = true},
     {MODEL_SET_ASIDE, .required_acls = "DescribeSetAside (DESCRIBE on the cluster and on topics)",
      .is_checked = true},
     {MODEL_LINKS, .required_acls = "DescribeLinks (DESCRIBE on the cluster)", .is_checked = true},
@@ -74,4 +72,13 @@ const struct part_info *part_info_of(enum model_part_id id)
         }
     }
     return by_id[id] != nullptr ? by_id[id] : &unused;
+}
+
+unsigned parts_private()
+{
+    unsigned parts = 0;
+    for (enum model_part_id id = 0; id < MODEL_PART_COUNT; id++) {
+        parts |= part_info_of(id)->is_private ? 1U << id : 0;
+    }
+    return parts;
 }

@@ -92,7 +92,8 @@ void policy_usage_measure(struct model *draft)
         }
     }
     ARRAY_SORT(all.items, all.count, by_replica);
-    FOR_EACH_MUTABLE(usage, draft->security.usages, draft->security.usage_count) {
+    FOR_EACH_MUTABLE(usage, security_facts_of(draft)->usages,
+                     security_facts_of(draft)->usage_count) {
         usage->is_complete = is_complete;
         measure_prefix(draft, all, usage);
     }

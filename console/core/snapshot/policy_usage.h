@@ -2,7 +2,7 @@
  * replica of each partition: the one whose broker has the most bytes of it. */
 #pragma once
 
-#include "console/core/snapshot/model.h"
+#include "console/features/security/facts.h"
 
 struct policy_usage {
     const char *prefix;
@@ -12,10 +12,10 @@ struct policy_usage {
     bool is_complete;        /* Otherwise a broker has not reported, and they are lower bounds. */
 };
 
-/* Returns the prefix's entry in m->security.usages, or one with unknown values. */
+/* Returns the prefix's entry among the usages, or one with unknown values. */
 static inline struct policy_usage policy_usage_of(const struct model *m, const char *prefix)
 {
-    const struct model_security *s = &m->security;
+    const struct security_facts *s = security_facts_of(m);
     int at = BISECT(i, s->usage_count, strcmp(s->usages[i].prefix, prefix) < 0);
     return at < s->usage_count && str_equal(s->usages[at].prefix, prefix)
                ? s->usages[at]

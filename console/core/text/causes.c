@@ -15,6 +15,7 @@
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/healing.h"
+#include "console/core/snapshot/parts.h"
 #include "console/core/snapshot/planned_outages.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/text/broker_advice.h"
@@ -548,7 +549,7 @@ static void add_hidden_cause(struct diagnosis *d)
     struct model_cause *c =
         add_cause(d, MODEL_REASON_UNREAD, MODEL_HEALTH_UNKNOWN,
                   "allow Describe and DescribeConfigs on the cluster, topics and groups");
-    security_hidden(d->m, ~(unsigned)MODEL_SECURITY_PARTS, c->what);
+    security_hidden(d->m, ~parts_private(), c->what);
     text_add(c->symptoms, "not checked");
 }
 

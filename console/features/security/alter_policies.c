@@ -1,5 +1,6 @@
 /* Sets and deletes the rules for the topics of a prefix. The preview names their violators. */
 #include "console/core/engine/change_entry.h"
+#include "console/features/security/facts.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/policy_preview.h"
 #include "console/features/security/security_internal.h"
@@ -32,8 +33,8 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 
 static void review_policies(struct action_plan *plan, const struct model *m)
 {
-    if (m->security.policy_warning != NULL) {
-        PLAN_NOTE(plan, "Note: %s.", TEXT_SAFE(m->security.policy_warning));
+    if (security_facts_of(m)->policy_warning != NULL) {
+        PLAN_NOTE(plan, "Note: %s.", TEXT_SAFE(security_facts_of(m)->policy_warning));
     }
 }
 

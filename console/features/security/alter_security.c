@@ -9,6 +9,7 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/fields.h"
+#include "console/features/security/facts.h"
 #include "console/features/security/security_internal.h"
 
 struct security_spec *alter_security_select(struct action_spec *spec,

@@ -3,6 +3,7 @@
 #include "console/base/time_format.h"
 #include "console/core/app/output/listing.h"
 #include "console/core/term/column.h"
+#include "console/features/security/facts.h"
 #include "console/features/security/screens.h"
 
 /* The number in the id of a token's row. A certificate's is its broker, or MODEL_NO_BROKER. */
@@ -141,7 +142,8 @@ static void load(struct view *v)
              view_shows_section(v, &section_certificates) ? s->certificate_count : 0) {
         table_add(&v->table, (struct row){{c->subject, c->broker}, c, v->model});
     }
-    FOR_EACH(t, s->tokens, view_shows_section(v, &section_tokens) ? s->token_count : 0) {
+    const struct security_facts *facts = security_facts_of(v->model);
+    FOR_EACH(t, facts->tokens, view_shows_section(v, &section_tokens) ? facts->token_count : 0) {
         table_add(&v->table, (struct row){{t->id, TOKEN_ROW}, t, v->model});
     }
 }

@@ -8,6 +8,7 @@
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
 #include "console/features/security/commands.h"
+#include "console/features/security/facts.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/screens.h"
 
@@ -252,4 +253,7 @@ const struct feature feature_security = {
     .grammar = &grammar,
     .actions = actions,
     .screens = &screens,
+    .facts = &security_feature_facts,
+    .polling = &security_polling,
+    .conditions = security_conditions,
 };

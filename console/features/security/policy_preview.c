@@ -6,6 +6,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/text/security_syntax.h"
+#include "console/features/security/facts.h"
 
 enum { RULES_PER_PREVIEW = 500, LINE_END_BYTES = 32 };
 

@@ -4,6 +4,7 @@
 #include "console/core/app/output/listing.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/term/column.h"
+#include "console/features/security/facts.h"
 #include "console/features/security/screens.h"
 
 int security_exit_status(const struct view *v)
@@ -409,7 +410,7 @@ static void add_head(const struct view *v, struct view_head *h)
         }
     }
     if (v->ops == &view_limits && view_shows_section(v, &section_policies)) {
-        view_head_text(h, STYLE_WARNING, v->model->security.policy_warning);
+        view_head_text(h, STYLE_WARNING, security_facts_of(v->model)->policy_warning);
     }
 }
 

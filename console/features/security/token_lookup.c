@@ -10,6 +10,7 @@
 #include "console/core/engine/action_ops.h"
 #include "console/core/poller/responses/tokens.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/features/security/facts.h"
 
 enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {

@@ -5,6 +5,7 @@
 #include "common/wire/wire.h"
 #include "console/base/text_format.h"
 #include "console/core/snapshot/model.h"
+#include "console/features/security/facts.h"
 
 struct action;
 struct action_plan;

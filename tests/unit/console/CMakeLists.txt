@@ -4,7 +4,7 @@ set(console console_features console_headless)
 
 # Some tests replace the admin client with a fake. The command table links the real client too, so the first definition must win.
 set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
-unit_tests(test_console_poller TESTS test_console_poller SOURCES fake_cluster.c USES console_poller console_recording
+unit_tests(test_console_poller TESTS test_console_poller SOURCES fake_cluster.c USES console_features
   LINKS PkgConfig::LIBUV ${FAKE_ADMIN_CLIENT} -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
 set(actions action action_engine admin_actions advice elect_bulk evacuate_leaders group_skip group_type_actions healing change_journal
   reassign reassignment_run rebalance reset_offsets reset_offsets_targets resume_undo tiering traffic_balance)

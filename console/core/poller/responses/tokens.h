@@ -3,7 +3,7 @@
 #pragma once
 
 #include "common/wire/messages/describe_delegation_token.h"
-#include "console/core/snapshot/model.h"
+#include "console/features/security/facts.h"
 
 /* The request for every token that the console's user may see. */
 extern const struct describe_delegation_token_request tokens_request_all;

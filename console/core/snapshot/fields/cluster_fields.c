@@ -4,6 +4,7 @@
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/snapshot/planned_outages.h"
+#include "console/core/snapshot/security.h"
 #include "console/core/snapshot/timeline.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)
@@ -47,6 +48,16 @@ struct field_table quorum_fields = STORED_TABLE(
     {AT(high_watermark), JSON("high_watermark", COUNT, "The high watermark of the metadata log")},
     {DERIVED(get_quorum_voters), .of = &voter_fields, JSON("voters", LIST, "The voters")},
     {DERIVED(get_quorum_observers), .of = &voter_fields, JSON("observers", LIST, "The observers")},
+);
+#undef OWNER
+
+#define OWNER struct model_certificate
+GETTER(get_certificate_left, it->expires_ms - model_now_ms(m))
+struct field_table certificate_fields = STORED_TABLE(
+    {AT(broker), JSON("broker", BROKER, "`null` for the console's own")},
+    {AT(subject), OUTPUT("subject", TEXT, "issued to", "The subject")},
+    {AT(expires_ms), OUTPUT("expires_ms", TIME_OR_0, "expires (UTC)", "The expiry")},
+    {DERIVED(get_certificate_left), COLUMN("left_ms", DURATION, "left")},
 );
 #undef OWNER
 

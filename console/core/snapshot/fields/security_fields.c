@@ -1,9 +1,10 @@
-/* The fields of users, ACLs, quotas, certificates and tokens. See rows.h for the notation. */
+/* The fields of users, ACLs, quotas, policies and tokens. See rows.h for the notation. */
 
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/policy_usage.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/security_names.h"
+#include "console/features/security/facts.h"
 
 static struct field_value list_entities(const struct field_source *at)
 {
@@ -34,8 +35,6 @@ static struct field_value list_entries(const struct model *m, const char *princi
 
 /* clang-format off */
 #define OWNER struct security_entry
-struct field_table security_entry_fields = STORED_TABLE();
-
 GETTER(get_credential_mechanism, sasl_mechanism_name(it->mechanism))
 GETTER(get_credential_iterations, strtol(it->value, NULL, 10))
 static struct field_table credential_fields = TABLE(
@@ -97,16 +96,6 @@ struct field_table user_fields = TABLE(
 );
 #undef OWNER
 
-#define OWNER struct model_certificate
-GETTER(get_certificate_left, it->expires_ms - model_now_ms(m))
-struct field_table certificate_fields = STORED_TABLE(
-    {AT(broker), JSON("broker", BROKER, "`null` for the console's own")},
-    {AT(subject), OUTPUT("subject", TEXT, "issued to", "The subject")},
-    {AT(expires_ms), OUTPUT("expires_ms", TIME_OR_0, "expires (UTC)", "The expiry")},
-    {DERIVED(get_certificate_left), COLUMN("left_ms", DURATION, "left")},
-);
-#undef OWNER
-
 #define OWNER struct model_token
 GETTER(get_token_left, it->expires_ms - model_now_ms(m))
 GETTER(get_token_renewable, (it->expires_ms > model_now_ms(m) ? it->max_ms : 0) - model_now_ms(m))
@@ -123,5 +112,18 @@ struct field_table token_fields = STORED_TABLE(
 );
 #undef OWNER
 
-struct field_table security_fields = STORED_STRUCT(model_security);
+struct field_table security_entry_fields = STORED_STRUCT(security_entry);
+struct field_table security_fact_fields = STORED_STRUCT(security_facts);
 /* clang-format on */
+
+const struct feature_facts security_feature_facts = {
+    .cluster = &security_fact_fields,
+    .parts =
+        (const struct part_info[]){
+            {MODEL_TOKENS,
+             .required_acls =
+                 "DescribeDelegationToken (for the tokens of others, DESCRIBE on them or "
+                 "DESCRIBE_TOKENS on their owners)",
+             .is_private = true},
+            {}},
+};
