@@ -1,5 +1,5 @@
 /* Describes the policies whose topics use more disk space than their total. */
-#include "console/core/snapshot/policy_usage.h"
+#include "console/features/security/policy_usage.h"
 
 static bool is_over_limit(struct policy_usage usage)
 {

@@ -4,9 +4,9 @@
 #include "common/wire/messages/describe_policies.h"
 #include "console/base/clock.h"
 #include "console/core/poller/extension.h"
-#include "console/core/poller/responses/tokens.h"
-#include "console/core/snapshot/policy_usage.h"
 #include "console/core/snapshot/security.h"
+#include "console/features/security/policy_usage.h"
+#include "console/features/security/poll_tokens.h"
 
 static void on_policies_failed(struct call *c, enum err error)
 {

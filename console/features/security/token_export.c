@@ -4,8 +4,8 @@
 #include "console/base/json_strings.h"
 #include "console/client/admin/security.h"
 #include "console/core/app/options.h"
-#include "console/core/poller/responses/tokens.h"
 #include "console/features/security/commands.h"
+#include "console/features/security/poll_tokens.h"
 
 /* The characters of Kafka's token ids, which need no quoting in a JAAS value. */
 #define ID_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"

@@ -8,9 +8,9 @@
 #include "console/client/admin/configs.h"
 #include "console/client/admin/security.h"
 #include "console/core/engine/action_ops.h"
-#include "console/core/poller/responses/tokens.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/security/facts.h"
+#include "console/features/security/poll_tokens.h"
 
 enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {

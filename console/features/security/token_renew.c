@@ -3,9 +3,9 @@
 #include "console/base/time_format.h"
 #include "console/client/admin/security.h"
 #include "console/core/engine/kafka_command.h"
-#include "console/core/poller/responses/tokens.h"
 #include "console/features/security/facts.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/poll_tokens.h"
 #include "console/features/security/token_lookup.h"
 
 struct renewal {

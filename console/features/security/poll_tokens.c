@@ -1,4 +1,4 @@
-#include "console/core/poller/responses/tokens.h"
+#include "console/features/security/poll_tokens.h"
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/principal_text.h"

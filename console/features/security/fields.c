@@ -1,10 +1,10 @@
 /* The fields of users, ACLs, quotas, policies and tokens. See rows.h for the notation. */
 
 #include "console/core/snapshot/fields/rows.h"
-#include "console/core/snapshot/policy_usage.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/security_names.h"
 #include "console/features/security/facts.h"
+#include "console/features/security/policy_usage.h"
 
 static struct field_value list_entities(const struct field_source *at)
 {

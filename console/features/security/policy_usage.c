@@ -1,4 +1,4 @@
-#include "console/core/snapshot/policy_usage.h"
+#include "console/features/security/policy_usage.h"
 
 #include "console/core/snapshot/storage/set_aside_report.h"
 
