@@ -84,7 +84,7 @@ fuzz_target(fuzz_client_auth SOURCES fuzz_client_auth.c USES console_config sasl
 fuzz_target(fuzz_regex SOURCES fuzz_regex.c USES regex)
 fuzz_target(fuzz_telemetry SOURCES fuzz_telemetry.c USES telemetry)
 fuzz_target(fuzz_policy_rule SOURCES fuzz_policy_rule.c USES controller)
-fuzz_target(fuzz_registry SOURCES fuzz_registry.c USES console_poller PkgConfig::JANSSON)
+fuzz_target(fuzz_registry SOURCES fuzz_registry.c USES console_features PkgConfig::JANSSON)
 set(handler_steps handler_steps.c client_requests.c message_edits.c step_mutator.c ../broker/generated_requests.c
     ../broker/populated_broker_fixture.c ../broker/single_broker_fixture.c)
 fuzz_target(fuzz_handler_sequences SOURCES fuzz_handler_sequences.c ${handler_steps} USES fuzz_forked server simenv PkgConfig::CMOCKA)

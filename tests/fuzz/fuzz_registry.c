@@ -2,7 +2,7 @@
  * one kind of request, in the order of `paths`: a digit that selects the outcome, and the body. */
 #include <fnmatch.h>
 
-#include "console/core/poller/registry_api.h"
+#include "console/features/schemas/registry_api.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

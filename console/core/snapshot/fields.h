@@ -141,7 +141,4 @@ static inline int64_t field_get_number(const struct field *f, const void *at)
 }
 void field_set_number(const struct field *f, void *at, int64_t value);
 
-extern struct field_table account_fields, load_fields, pair_fields, link_fields, link_report_fields;
-
-extern struct field_table registry_subject_fields, registry_version_fields, registry_diff_fields,
-    registry_check_fields;
+extern struct field_table account_fields, load_fields, link_fields, link_report_fields;

@@ -4,8 +4,8 @@
 #include "console/core/engine/action_rest.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
-#include "console/core/poller/registry_api.h"
 #include "console/features/schemas/kinds.h"
+#include "console/features/schemas/registry_api.h"
 
 enum { READ_BACK_TIMEOUT_MS = 3000, SHOWN_REASONS = 6 };
 

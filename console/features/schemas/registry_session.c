@@ -9,9 +9,9 @@
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/app/output/listing.h"
-#include "console/core/poller/registry_api.h"
 #include "console/core/poller/session.h"
 #include "console/core/views/command_target.h"
+#include "console/features/schemas/registry_api.h"
 #include "console/features/schemas/screens.h"
 
 enum { REGISTRY_RELOAD_MS = 50, REGISTRY_REFRESH_MS = 5000, REGISTRY_CACHE_BYTES = 256 << 20 };

@@ -2,10 +2,10 @@
  * text, which are a version's schema, a diff or the verdict on a file. */
 #include "console/base/json_strings.h"
 #include "console/core/app/output/listing.h"
-#include "console/core/poller/registry_api.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
 #include "console/features/records/records.h"
+#include "console/features/schemas/registry_api.h"
 #include "console/features/schemas/registry_session.h"
 #include "console/features/schemas/screens.h"
 

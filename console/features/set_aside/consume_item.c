@@ -1,8 +1,8 @@
 /* Implements `set-aside consume`. */
 #include "console/core/app/output/poll_once.h"
-#include "console/core/text/set_aside_filter.h"
 #include "console/features/records/records.h"
 #include "console/features/set_aside/screens.h"
+#include "console/features/set_aside/set_aside_filter.h"
 
 int consume_item_run(const struct options *o)
 {

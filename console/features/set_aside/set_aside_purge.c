@@ -12,8 +12,8 @@
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
-#include "console/core/text/set_aside_filter.h"
 #include "console/features/set_aside/kinds.h"
+#include "console/features/set_aside/set_aside_filter.h"
 
 enum { BATCH_ITEMS = 500 };
 

@@ -9,7 +9,6 @@
 
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
-#include "console/core/snapshot/registry.h"
 #include "console/core/text/summary_fields.h"
 #include "console/core/views/view.h"
 #include "console/features/backups/facts.h"
@@ -18,6 +17,7 @@
 #include "console/features/mirror/screens.h"
 #include "console/features/overview/screens.h"
 #include "console/features/quorum/screens.h"
+#include "console/features/schemas/registry.h"
 #include "console/features/security/screens.h"
 #include "console/features/settings/screens.h"
 #include "tests/support/test_main.h"

@@ -12,7 +12,6 @@
 #include "console/core/engine/undo.h"
 #include "console/core/term/filter.h"
 #include "console/core/text/summary_fields.h"
-#include "console/features/security/facts.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)
 {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "console/core/snapshot/field_value.h"
+#include "console/core/snapshot/fields.h"
 
 /* One version of a subject. A value that has not been read is NULL or MODEL_UNKNOWN. */
 struct registry_version {
@@ -30,3 +31,6 @@ struct registry_check {
     bool is_compatible;
     struct field_value reasons;
 };
+
+extern struct field_table registry_subject_fields, registry_version_fields, registry_diff_fields,
+    registry_check_fields;

@@ -1,4 +1,4 @@
-#include "console/core/poller/registry_api.h"
+#include "console/features/schemas/registry_api.h"
 
 #include "common/secrets/read_file.h"
 #include "console/base/json_document.h"

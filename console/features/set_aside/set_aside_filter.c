@@ -1,4 +1,4 @@
-#include "console/core/text/set_aside_filter.h"
+#include "console/features/set_aside/set_aside_filter.h"
 
 #include "console/core/text/command.h"
 

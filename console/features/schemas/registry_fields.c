@@ -1,7 +1,7 @@
 /* The fields of the schema registry's listings. */
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/model.h"
-#include "console/core/snapshot/registry.h"
+#include "console/features/schemas/registry.h"
 
 /* clang-format off */
 #define OWNER struct registry_version

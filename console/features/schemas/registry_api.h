@@ -8,7 +8,7 @@
 
 #include "console/base/text_format.h"
 #include "console/client/rest_client.h"
-#include "console/core/snapshot/registry.h"
+#include "console/features/schemas/registry.h"
 
 enum { REGISTRY_LATEST = 0 };
 #define REGISTRY_SUBJECTS_PATH "/subjects?limit=1000000"
