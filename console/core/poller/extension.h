@@ -185,6 +185,9 @@ struct call {
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
                            void (*handler)(struct call *c, const void *response));
 void poll_call_send(struct call *c, int16_t min_version);
+/* Returns true if request `c` belongs to the current stage of the current poll. Returns false if
+ * the poller has moved on without its response. */
+bool poll_call_is_current(const struct call *c);
 /* If the response to `c` carried an error, saves that error until the end of the poll. Otherwise a
  * successful response from another broker would overwrite it. */
 void poll_keep_error(const struct call *c);

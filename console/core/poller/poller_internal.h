@@ -72,9 +72,6 @@ int64_t poll_partition_count(const struct poll *p);
 
 /* Counts a request that does not use poll_call_send() towards the rate limit. */
 void poll_count_request(struct poll *p, int32_t broker);
-/* Returns true if request `c` belongs to the current stage of the current poll. Returns false if
- * the poller has moved on without its response. */
-bool poll_call_is_current(const struct call *c);
 /* Restarts the timeout of the current stage, because a response in several pages is arriving. */
 void poll_extend_stage(struct poll *p);
 /* Sends DescribeCluster instead of Metadata when bootstrapped from controllers (KIP-919). */

@@ -112,7 +112,6 @@ struct field_table token_fields = STORED_TABLE(
 );
 #undef OWNER
 
-struct field_table security_entry_fields = STORED_STRUCT(security_entry);
 struct field_table security_fact_fields = STORED_STRUCT(security_facts);
 /* clang-format on */
 

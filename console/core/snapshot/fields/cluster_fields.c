@@ -51,6 +51,8 @@ struct field_table quorum_fields = STORED_TABLE(
 );
 #undef OWNER
 
+struct field_table security_entry_fields = STORED_STRUCT(security_entry);
+
 #define OWNER struct model_certificate
 GETTER(get_certificate_left, it->expires_ms - model_now_ms(m))
 struct field_table certificate_fields = STORED_TABLE(
