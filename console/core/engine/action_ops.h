@@ -114,12 +114,12 @@ struct action_ops {
     size_t data_size; /* The size of spec->data, which starts zeroed. */
 
     /* These three read the command, in this order. Each may be NULL. The command's synopsis has
-     * checked the number of arguments. `arguments` store the first ones as the spec's target.
+     * checked the number of arguments. Each of `arguments` reads one, if it is given.
      * `parameters` store the next ones, and the kind's own options, in spec->data. parse() checks
      * that they go together, and reads any others from spec->args; it must copy those to
      * spec->arena. On failure, the functions set `text` and return ERR_INVALID for a usage error,
      * or another error. */
-    enum err (*arguments[2])(struct action_spec *spec, const char *word, struct err_text *text);
+    enum err (*arguments[3])(struct action_spec *spec, const char *word, struct err_text *text);
     const struct parameter *parameters;
     enum err (*parse)(struct action_spec *spec, struct err_text *text);
     /* Completes a spec whose meaning depends on the cluster; may change its kind. Runs once, before
@@ -183,6 +183,8 @@ enum err action_spec_set_group(struct action_spec *spec, const char *group, stru
  */
 enum err action_parse_number(const char *word, const char *what, int32_t min, int32_t max,
                              int32_t *out, struct err_text *text);
+/* Copies the path of a log directory to spec->arena, without its final slashes. */
+char *action_spec_copy_dir(struct action_spec *spec, const char *word);
 /* Parses distinct broker ids, such as "2,3,1", into spec->arena. */
 bool action_parse_brokers(struct action_spec *spec, const char *word, struct action_brokers *out);
 /* Reads a spec->topic such as "orders-3" as a partition, unless the cluster has a topic of that

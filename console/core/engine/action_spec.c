@@ -148,6 +148,15 @@ enum err action_spec_set_broker(struct action_spec *spec, const char *id, struct
     return action_parse_number(id, "a broker id", 0, INT32_MAX, &spec->broker, text);
 }
 
+char *action_spec_copy_dir(struct action_spec *spec, const char *word)
+{
+    char *path = arena_strdup(&spec->arena, word);
+    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/'; length--) {
+        path[length - 1] = '\0';
+    }
+    return path;
+}
+
 bool action_parse_brokers(struct action_spec *spec, const char *word, struct action_brokers *out)
 {
     int32_t *ids = arena_array(&spec->arena, strlen(word) + 1, sizeof *ids);

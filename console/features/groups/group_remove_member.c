@@ -10,10 +10,10 @@
 #include "console/features/groups/kinds.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_member(struct action_spec *spec, const char *word, UNUSED struct err_text *text)
 {
-    spec->data = arena_strdup(&spec->arena, spec->args[1]);
-    return action_spec_set_group(spec, spec->args[0], text);
+    spec->data = arena_strdup(&spec->arena, word);
+    return ERR_NONE;
 }
 
 static void add_members(struct action_plan *plan, const struct model_group *g, const char *name)
@@ -115,7 +115,7 @@ static const char *advise(enum kafka_error code)
 
 const struct action_ops action_group_remove_member = {
     .name = "group-remove-member",
-    .parse = parse,
+    .arguments = {action_spec_set_group, set_member},
     .reads.poll_scope = action_poll_group,
     ACTION_READS_GROUP,
     .plan = plan_removal,

@@ -330,29 +330,28 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     return action_reset.resolve(spec, m, text);
 }
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err choose_kind(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    spec->ops = strchr(spec->args[0], '*') == NULL ? &action_reset : spec->ops;
-    return action_reset.parse(spec, text);
+    spec->ops = strchr(spec->group, '*') == NULL ? &action_reset : spec->ops;
+    return ERR_NONE;
 }
 
-static enum err parse_file(struct action_spec *spec, struct err_text *text)
+static enum err set_file(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    const char *words[] = {"*", spec->args[0]};
-    spec->args = arena_dup(&spec->arena, words, sizeof words);
-    spec->arg_count = 2;
-    return action_reset.parse(spec, text);
+    RETURN_IF_ERROR(action_spec_set_group(spec, "*", text));
+    return reset_offsets_set_target(spec, word, text);
 }
 
 const struct action_ops action_reset_matching = {
     .data_size = sizeof(struct reset),
-    .parse = parse,
+    RESET_OFFSETS_ARGUMENTS,
+    .parse = choose_kind,
     .resolve = resolve,
     .reads.poll_scope = poll_scope,
 };
 const struct action_ops action_reset_file = {
     .data_size = sizeof(struct reset),
-    .parse = parse_file,
+    .arguments = {set_file},
     .resolve = select_groups,
     .reads.poll_scope = poll_scope,
 };

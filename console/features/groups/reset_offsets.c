@@ -85,35 +85,37 @@ static bool parse_scope(struct action_spec *spec, char *word, struct err_text *t
     return action_spec_set_topic(spec, topic, text) == ERR_NONE;
 }
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+enum err reset_offsets_set_target(struct action_spec *spec, const char *word, struct err_text *text)
 {
     struct reset *reset = spec->data;
-    bool is_file = spec->args[1][0] == '@';
-    if (action_spec_set_group(spec, spec->args[0], text) != ERR_NONE) {
-        return ERR_INVALID;
-    }
     reset->target = TO_LIST;
-    if (!is_file && !parse_target(reset, spec->args[1], spec->now_ms)) {
+    if (word[0] == '@') {
+        reset->path = arena_strdup(&spec->arena, word + 1);
+        return offsets_csv_read(reset->path, &spec->arena, &reset->list, text);
+    }
+    if (!parse_target(reset, word, spec->now_ms)) {
         return ERR_FAIL(text, ERR_INVALID,
                         "%.200s: expected a reset target: earliest, latest, an offset, +N, "
                         "-N, " TIME_FORMAT_USAGE ", current, @FILE or none",
-                        spec->args[1]);
+                        word);
     }
-    if (spec->arg_count > 2 &&
-        !parse_scope(spec, arena_strdup(&spec->arena, spec->args[2]), text)) {
-        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2",
-                        spec->args[2]);
-    }
-    reset->path = is_file ? arena_strdup(&spec->arena, spec->args[1] + 1) : NULL;
-    return is_file ? offsets_csv_read(spec->args[1] + 1, &spec->arena, &reset->list, text)
-                   : ERR_NONE;
+    return ERR_NONE;
 }
 
-static enum err parse_share(struct action_spec *spec, struct err_text *text)
+enum err reset_offsets_set_scope(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    if (!parse_scope(spec, arena_strdup(&spec->arena, word), text)) {
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2",
+                        word);
+    }
+    return ERR_NONE;
+}
+
+static enum err set_share_group(struct action_spec *spec, const char *word, struct err_text *text)
 {
     struct reset *reset = action_spec_set_kind(spec, &action_reset);
     reset->is_share = true;
-    return parse(spec, text);
+    return action_spec_set_group(spec, word, text);
 }
 
 /* A topic on the command line restricts a file to that topic or its named partitions. */
@@ -821,7 +823,7 @@ bool reset_offsets_verify(const struct action *a, const struct model *m, char no
 
 const struct action_ops action_reset = {
     .name = "reset",
-    .parse = parse,
+    RESET_OFFSETS_ARGUMENTS,
     .resolve = resolve,
     .reads.poll_scope = poll_scope,
     .plan = plan_reset,
@@ -837,4 +839,5 @@ const struct action_ops action_reset = {
     RESET_OFFSETS_OPS,
 };
 
-const struct action_ops action_create_share_group = {.parse = parse_share};
+const struct action_ops action_create_share_group = {
+    .arguments = {set_share_group, reset_offsets_set_target, reset_offsets_set_scope}};

@@ -24,6 +24,13 @@ struct reset {
     int group_count;
 };
 
+/* These read the arguments TO and TOPIC[-PARTITION]. */
+enum err reset_offsets_set_target(struct action_spec *spec, const char *word,
+                                  struct err_text *text);
+enum err reset_offsets_set_scope(struct action_spec *spec, const char *word, struct err_text *text);
+#define RESET_OFFSETS_ARGUMENTS                                                                    \
+    .arguments = {action_spec_set_group, reset_offsets_set_target, reset_offsets_set_scope}
+
 /* Checks the partitions that a spec of either kind names. Returns ERR_NOT_FOUND with `text` set. */
 enum err reset_offsets_check_scope(struct action_spec *spec, const struct model *m,
                                    struct err_text *text);

@@ -18,10 +18,9 @@ static int64_t rate_of(const struct action_spec *spec)
     return *(const int64_t *)spec->data;
 }
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_rate(struct action_spec *spec, const char *word, struct err_text *text)
 {
     char size[32];
-    const char *word = spec->args[0];
     size_t length = strlen(word);
     if (strcmp(word, "off") == 0) {
         return ERR_NONE;
@@ -194,7 +193,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 const struct action_ops action_throttle = {
     .name = "throttle",
     .data_size = sizeof(int64_t),
-    .parse = parse,
+    .arguments = {set_rate},
     .reads.needs = {.parts = 1u << MODEL_SETTINGS, .broker_settings = true},
     .reads.is_fresh = is_fresh,
     .plan = plan_throttle,

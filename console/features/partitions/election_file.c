@@ -3,9 +3,9 @@
 #include "console/core/engine/json_file.h"
 #include "console/features/partitions/kinds.h"
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err read_file(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    return json_file_read(spec->args[0] + 1, JSON_FILE_ELECTION, &spec->arena, spec->data, text);
+    return json_file_read(word + 1, JSON_FILE_ELECTION, &spec->arena, spec->data, text);
 }
 
 /* The file's partitions become the marks of an ordinary election. */
@@ -23,9 +23,9 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
 
 const struct action_ops action_elect_file = {
     .data_size = sizeof(struct json_file),
-    .parse = parse,
+    .arguments = {read_file},
     .resolve = resolve,
     .reads.needs.broken_links = true,
 };
 const struct action_ops action_unclean_file = {
-    .data_size = sizeof(struct json_file), .parse = parse, .resolve = resolve};
+    .data_size = sizeof(struct json_file), .arguments = {read_file}, .resolve = resolve};

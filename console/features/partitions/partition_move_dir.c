@@ -26,18 +26,13 @@ struct planner {
     const char *obstacle;   /* Why the plan cannot run, or NULL. */
 };
 
-/* Parses [TOPIC-PARTITION] BROKER DIR. spec->data is DIR: the destination or "cancel" for one
- * partition, and otherwise the directory to empty. */
-static enum err parse(struct action_spec *spec, struct err_text *text)
+/* spec->data is DIR: the destination or "cancel" for one partition, and otherwise the directory to
+ * empty. */
+static enum err set_dir(struct action_spec *spec, const char *word, UNUSED struct err_text *text)
 {
     action_spec_set_kind(spec, &action_move_dir);
-    char *path = spec->data = arena_strdup(&spec->arena, spec->args[spec->arg_count - 1]);
-    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/'; length--) {
-        path[length - 1] = '\0';
-    }
-    RETURN_IF_ERROR(spec->arg_count == 3 ? action_spec_set_partition(spec, spec->args[0], text)
-                                         : ERR_NONE);
-    return action_spec_set_broker(spec, spec->args[spec->arg_count - 2], text);
+    spec->data = action_spec_copy_dir(spec, word);
+    return ERR_NONE;
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -330,7 +325,7 @@ static int64_t copy_rate(const struct action_spec *spec, const struct model *m)
 
 const struct action_ops action_move_dir = {
     .name = "move-dir",
-    .parse = parse,
+    .arguments = {action_spec_set_partition, action_spec_set_broker, set_dir},
     .reads.poll_scope = poll_scope,
     .reads.is_fresh = dirs_fresh,
     .reads.awaited_node = "the broker",
@@ -351,4 +346,4 @@ const struct action_ops action_move_dir = {
     .replay.checks_topic_ids = true,
 };
 
-const struct action_ops action_empty_dir = {.parse = parse};
+const struct action_ops action_empty_dir = {.arguments = {action_spec_set_broker, set_dir}};

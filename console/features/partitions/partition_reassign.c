@@ -14,17 +14,16 @@ static struct action_brokers target_of(const struct action_spec *spec)
     return *(const struct action_brokers *)spec->data;
 }
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_replicas(struct action_spec *spec, const char *word, struct err_text *text)
 {
     struct action_brokers *target = spec->data;
-    if (strcmp(spec->args[1], "cancel") != 0 &&
-        (!action_parse_brokers(spec, spec->args[1], target) ||
-         target->count > ACTION_MAX_REPLICAS)) {
+    if (strcmp(word, "cancel") != 0 &&
+        (!action_parse_brokers(spec, word, target) || target->count > ACTION_MAX_REPLICAS)) {
         return ERR_FAIL(text, ERR_INVALID,
                         "expected distinct broker ids with the preferred leader first (2,3,1), "
                         "or 'cancel'");
     }
-    return action_spec_set_partition(spec, spec->args[0], text);
+    return ERR_NONE;
 }
 
 static void add_leader(char text[TEXT_MAX], const struct model_partition *p)
@@ -237,7 +236,7 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 const struct action_ops action_reassign = {
     .name = "move",
     .data_size = sizeof(struct action_brokers),
-    .parse = parse,
+    .arguments = {action_spec_set_partition, set_replicas},
     .reads.needs.parts = 1u << MODEL_LOG_DIRS,
     .reads.poll_scope = poll_scope,
     .plan = plan_reassignment,

@@ -16,17 +16,21 @@ struct skip_args {
     int64_t offset; /* In the damaged range, or MODEL_NONE if there is only one range. */
 };
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_partition(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    struct skip_args *args = spec->data;
-    args->offset = MODEL_NONE;
-    RETURN_IF_ERROR(action_spec_set_partition(spec, spec->args[0], text));
-    if (spec->arg_count > 1 && !str_parse_unsigned(spec->args[1], INT64_MAX, &args->offset)) {
-        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected an offset in the damaged range",
-                        spec->args[1]);
-    }
-    return ERR_NONE;
+    ((struct skip_args *)spec->data)->offset = MODEL_NONE;
+    return action_spec_set_partition(spec, word, text);
 }
+
+static const char *parse_offset(void *member, const char *word)
+{
+    return str_parse_unsigned(word, INT64_MAX, member) ? NULL : "an offset in the damaged range";
+}
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct skip_args, offset), .parse = parse_offset},
+    {.name = NULL},
+};
 
 static bool is_requested(const struct action_spec *spec, const struct damaged_range *r)
 {
@@ -329,7 +333,8 @@ static const char *advise(enum kafka_error code)
 const struct action_ops action_skip_damage = {
     .name = "skip-damage",
     .data_size = sizeof(struct skip_args),
-    .parse = parse,
+    .arguments = {set_partition},
+    .parameters = parameters,
     .reads.needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},
     .plan = plan_skip,
     .send = send_request,

@@ -31,7 +31,7 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
 const struct action_ops action_token_expire = {
     .name = "token-expire",
     .data_size = sizeof(struct token_target),
-    .parse = token_lookup_parse,
+    .arguments = {token_lookup_set_id},
     .reads.query = token_lookup_query,
     .plan = plan_removal,
     .preview.kafka_command = kafka_command,

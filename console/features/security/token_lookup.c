@@ -12,9 +12,10 @@
 #include "console/features/security/facts.h"
 #include "console/features/security/poll_tokens.h"
 
-enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
+enum err token_lookup_set_id(struct action_spec *spec, const char *word,
+                             UNUSED struct err_text *text)
 {
-    ((struct token_target *)spec->data)->id = arena_strdup(&spec->arena, spec->args[0]);
+    ((struct token_target *)spec->data)->id = arena_strdup(&spec->arena, word);
     return ERR_NONE;
 }
 

@@ -27,7 +27,7 @@ struct token_lookup {
 };
 
 /* Operations of struct action_ops. The first reads TOKEN_ID. */
-enum err token_lookup_parse(struct action_spec *spec, struct err_text *text);
+enum err token_lookup_set_id(struct action_spec *spec, const char *word, struct err_text *text);
 void token_lookup_query(struct action_query *q, const struct action_spec *spec,
                         const struct model *m);
 const char *token_lookup_advice(enum kafka_error code);

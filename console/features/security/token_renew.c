@@ -14,14 +14,15 @@ struct renewal {
     int64_t expires_ms; /* From the response. */
 };
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_token(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    struct renewal *renewal = spec->data;
-    renewal->period_ms = -1;
-    enum err e = token_lookup_parse(spec, text);
-    return e == ERR_NONE && spec->arg_count > 1
-               ? token_lookup_parse_duration(spec->args[1], &renewal->period_ms, text)
-               : e;
+    ((struct renewal *)spec->data)->period_ms = -1;
+    return token_lookup_set_id(spec, word, text);
+}
+
+static enum err set_period(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    return token_lookup_parse_duration(word, &((struct renewal *)spec->data)->period_ms, text);
 }
 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
@@ -83,7 +84,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
 const struct action_ops action_token_renew = {
     .name = "token-renew",
     .data_size = sizeof(struct renewal),
-    .parse = parse,
+    .arguments = {set_token, set_period},
     .reads.query = query,
     .plan = plan_renewal,
     .preview.kafka_command = kafka_command,

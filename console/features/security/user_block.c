@@ -10,11 +10,11 @@
 
 enum { CONFIRMATION_TIMEOUT_MS = 5000 };
 
-static enum err parse(struct action_spec *spec, UNUSED struct err_text *text)
+static enum err set_user(struct action_spec *spec, const char *word, UNUSED struct err_text *text)
 {
     *(const char **)spec->data =
         arena_printf(&spec->arena, SECURITY_USER_PREFIX "%s",
-                     security_unescape(&spec->arena, security_user_name(spec->args[0])));
+                     security_unescape(&spec->arena, security_user_name(word)));
     return ERR_NONE;
 }
 
@@ -118,9 +118,9 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
 }
 
 #define BLOCKING                                                                                   \
-    .data_size = sizeof(const char *), .parse = parse, .reads.query = query, .plan = plan_block,   \
-    .send = send_request, .can_validate = true, .advance = await_nodes, .verify = verify,          \
-    .outcome.advice = action_common_advice,                                                        \
+    .data_size = sizeof(const char *), .arguments = {set_user}, .reads.query = query,              \
+    .plan = plan_block, .send = send_request, .can_validate = true, .advance = await_nodes,        \
+    .verify = verify, .outcome.advice = action_common_advice,                                      \
     .replay.lasting_effect = "what the user was allowed or denied in the meantime",                \
     .replay.undo = replan_block, .replay.resume = replan_block
 

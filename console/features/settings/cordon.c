@@ -10,15 +10,11 @@ struct cordon {
     bool cordons;
 };
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_dir(struct action_spec *spec, const char *word, UNUSED struct err_text *text)
 {
-    char *path = arena_strdup(&spec->arena, spec->args[1]);
-    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';) {
-        path[--length] = '\0';
-    }
-    *(struct cordon *)spec->data =
-        (struct cordon){.directory = path, .cordons = spec->ops == &action_cordon};
-    return action_spec_set_broker(spec, spec->args[0], text);
+    *(struct cordon *)spec->data = (struct cordon){.directory = action_spec_copy_dir(spec, word),
+                                                   .cordons = spec->ops == &action_cordon};
+    return ERR_NONE;
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -91,9 +87,9 @@ static bool plan_cordon(struct action_plan *plan, const struct action_spec *spec
 }
 
 #define CORDON_OPS                                                                                 \
-    .name = "config", .data_size = sizeof(struct cordon), .parse = parse,                          \
-    .reads.poll_scope = poll_scope, .plan = plan_cordon, .replay.undo = action_replan,             \
-    ALTER_CONFIGS_OPS
+    .name = "config", .data_size = sizeof(struct cordon),                                          \
+    .arguments = {action_spec_set_broker, set_dir}, .reads.poll_scope = poll_scope,                \
+    .plan = plan_cordon, .replay.undo = action_replan, ALTER_CONFIGS_OPS
 
 const struct action_ops action_cordon = {CORDON_OPS};
 const struct action_ops action_uncordon = {CORDON_OPS};

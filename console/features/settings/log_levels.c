@@ -18,7 +18,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
     struct config_list *list = &c->changes;
     c->subject = &loggers;
     list->items = arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *list->items);
-    for (int i = 1; i < spec->arg_count; i++) {
+    for (int i = 0; i < spec->arg_count; i++) {
         char *level = arena_strdup(&spec->arena, spec->args[i]);
         const char *logger = strchr(level, '=') == NULL ? "root" : strsep(&level, "=");
         for (char *at = level; *at != '\0'; at++) {
@@ -32,7 +32,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
         }
         list->items[list->count++] = (struct config_change){logger, level};
     }
-    return action_spec_set_broker(spec, spec->args[0], text);
+    return ERR_NONE;
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -78,6 +78,7 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 const struct action_ops action_log_levels = {
     .name = "log-levels",
     .data_size = sizeof(struct config_spec),
+    .arguments = {action_spec_set_broker},
     .parse = parse,
     .reads.poll_scope = poll_scope,
     .plan = plan_levels,

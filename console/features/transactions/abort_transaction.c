@@ -29,14 +29,14 @@ struct abort_step {
 };
 
 /* The spec's data is the name of the transaction: a transactional id or "producer:ID". */
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_transaction(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    if (spec->args[0][0] == '\0' || strlen(spec->args[0]) >= ACTION_GROUP_BYTES) {
+    if (word[0] == '\0' || strlen(word) >= ACTION_GROUP_BYTES) {
         return ERR_FAIL(text, ERR_INVALID,
                         "expected a transactional id of 1 to %d bytes, or producer:ID",
                         ACTION_GROUP_BYTES - 1);
     }
-    spec->data = arena_strdup(&spec->arena, spec->args[0]);
+    spec->data = arena_strdup(&spec->arena, word);
     return ERR_NONE;
 }
 
@@ -285,7 +285,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 const struct action_ops action_abort_transaction = {
     .name = "abort-transaction",
     .reads.extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
-    .parse = parse,
+    .arguments = {set_transaction},
     .reads.needs = {.parts = 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM, .everything = true},
     .plan = plan_abort,
     .preview.kafka_command = kafka_command,

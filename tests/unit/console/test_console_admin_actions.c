@@ -472,7 +472,8 @@ static void test_throttle_previews(void **state)
     struct action_spec spec;
     struct err_text why;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(parse_arguments(&spec, &action_throttle, bad[i], &why), ERR_INVALID);
+        assert_int_equal(action_parse(&spec, &action_throttle, &bad[i], 1, 0, NULL, &why),
+                         ERR_INVALID);
     }
     open_throttle(defaults, "off");
     assert_true(
