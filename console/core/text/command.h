@@ -54,6 +54,7 @@ struct command {
     const char *file_help;
     const struct view_ops *view;
     const struct view_section *section; /* The rows of `view` that it shows, or NULL for all. */
+    const struct view_target *target;   /* What else limits `view`, or NULL. Its `ops` is unused. */
     /* Limits the printed view by the command's options, or returns false and sets `text`. */
     bool (*limit_view)(const struct options *o, int64_t now_ms, struct view_target *to,
                        struct err_text *text);

@@ -32,21 +32,14 @@ static bool parse_partition(struct command_target *out, const char *word, struct
            ERR_FAIL(text, false, "%s: expected a partition, such as orders-3", TEXT_SAFE(word));
 }
 
-/* Some forms limit the view of their command. */
-static struct view_target target_of_form(const struct command *c)
-{
-    const char *option = text_or(command_form_option(c), "");
-    bool lists_lagging = str_equal(option, "--under-replicated");
-    return VIEW_TARGET(c->view, .partition = ANY_PARTITION, .section = c->section,
-                       .is_leader_only = str_equal(c->name, "broker describe --leaders"),
-                       .reason = lists_lagging ? MODEL_REASON_OUT_OF_SYNC : MODEL_REASON_NONE);
-}
-
 bool command_target_parse(struct command_target *out, const struct command *c,
                           const char *const words[], int count, struct err_text *text)
 {
     struct view_target *to = &out->view;
-    *to = target_of_form(c);
+    *to = c->target != NULL ? *c->target : VIEW_TARGET(NULL);
+    to->ops = c->view;
+    to->partition = ANY_PARTITION;
+    to->section = c->section;
     if (count == 0) {
         return true;
     }
