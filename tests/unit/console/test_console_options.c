@@ -192,6 +192,65 @@ static void test_every_row_is_well_formed(void **state)
     }
 }
 
+/* The help and the parser know an option by the first row with its name. */
+static void test_an_option_has_one_meaning(UNUSED void **state)
+{
+    for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
+        const struct parameter *tables[] = {command_table_parameters(c), c->shared_parameters};
+        FOR_EACH(table, tables, ARRAY_LENGTH(tables)) {
+            PARAMETERS_EACH(row, *table) {
+                const struct parameter *known = parameter_find(command_table()->options, row->name);
+                assert_true(row->member.type != PARAMETER_PARSED || row->parse != NULL);
+                assert_true(row->member.struct_size == 0 ||
+                            row->member.struct_size == parameter_struct_size(*table));
+                if (str_equal(row->name, PARAMETER_ARGUMENT)) {
+                    continue;
+                }
+                assert_string_equal(known->help, row->help);
+                assert_string_equal(text_or(known->value, ""), text_or(row->value, ""));
+                assert_int_equal(known->letter, row->letter);
+                assert_int_equal(row->value == NULL, row->member.type == PARAMETER_FLAG);
+                assert_int_equal(row->max_count > 0, row->member.type == PARAMETER_LIST);
+            }
+        }
+    }
+}
+
+/* At the prompt, the typed line and the parsed options are gone long before the action ends. */
+static void test_an_action_owns_its_parameters(UNUSED void **state)
+{
+    struct values {
+        const char *name;
+        struct word_list settings;
+        bool is_forced;
+    } given = {}, data = {};
+    static const struct parameter rows[] = {
+        {PARAMETER_ARGUMENT, STORED_IN(struct values, name)},
+        {PARAMETER_ARGUMENT, STORED_IN(struct values, settings)},
+        {"name", .value = "NAME", STORED_IN(struct values, name)},
+        {"set", .value = "KEY", STORED_IN(struct values, settings), .max_count = 1},
+        {"force", STORED_IN(struct values, is_forced)},
+        {.name = NULL}};
+    LOCAL_ARENA(parser);
+    LOCAL_ARENA(action);
+    assert_int_equal(parameter_store_option(&rows[3], "c", &given, &parser, &error), ERR_NONE);
+    assert_int_equal(parameter_store_option(&rows[3], "d", &given, &parser, &error), ERR_INVALID);
+    assert_string_equal(error.text, "--set d: expected fewer --set options");
+    assert_int_equal(parameter_store_option(&rows[4], "", &given, &parser, &error), ERR_NONE);
+
+    const char *const *words = (const char *const[]){"orders", "a", "b"};
+    int count = 3;
+    assert_int_equal(parameter_store_arguments(rows, &words, &count, &data, &action, &error),
+                     ERR_NONE);
+    parameter_copy_options(rows, &given, &data, &action);
+    assert_int_equal(count, 0);
+    assert_string_equal(data.name, "orders");
+    assert_true(data.is_forced);
+    assert_int_equal(data.settings.count, 3);
+    assert_string_equal(data.settings.items[2], "c");
+    assert_ptr_not_equal(data.settings.items[2], given.settings.items[0]);
+}
+
 static void test_each_verb_is_defined_once(UNUSED void **state)
 {
     LOCAL_BYTES(guide);
@@ -386,6 +445,8 @@ TEST_MAIN()
         cmocka_unit_test(test_a_mistaken_check_is_still_a_check),
         cmocka_unit_test(test_help_fits_the_screen),
         cmocka_unit_test(test_every_row_is_well_formed),
+        cmocka_unit_test(test_an_option_has_one_meaning),
+        cmocka_unit_test(test_an_action_owns_its_parameters),
         cmocka_unit_test(test_each_verb_is_defined_once),
         cmocka_unit_test(test_a_partition_is_one_argument),
         cmocka_unit_test(test_every_alias_runs_its_command),
