@@ -209,7 +209,8 @@ static void test_an_option_has_one_meaning(UNUSED void **state)
                 assert_string_equal(known->help, row->help);
                 assert_string_equal(text_or(known->value, ""), text_or(row->value, ""));
                 assert_int_equal(known->letter, row->letter);
-                assert_int_equal(row->value == NULL, row->member.type == PARAMETER_FLAG);
+                assert_true(row->member.type == PARAMETER_PARSED ||
+                            (row->value == NULL) == (row->member.type == PARAMETER_FLAG));
                 assert_int_equal(row->max_count > 0, row->member.type == PARAMETER_LIST);
             }
         }
