@@ -1,1 +1,1 @@
-feature(FOLDERS copy copy/groups USES feature_records feature_settings feature_topics)
+feature(FOLDERS copy copy/groups USES feature_settings feature_topics)

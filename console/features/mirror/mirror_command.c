@@ -7,7 +7,6 @@
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
 #include "console/features/mirror/commands.h"
-#include "console/features/records/records.h"
 #include "console/features/settings/settings.h"
 
 enum { WAIT_MS = 100, DEFAULT_FIRST_COPY_RATE = 100000000 };
@@ -43,7 +42,9 @@ static enum err load_source(struct mirror_command *c, struct err_text *text)
     }
     enum err error = context_apply(&c->source, &c->source_context, text);
     if (error == ERR_NONE) {
-        topic_print_notice(c->source.notice);
+        if (c->source.notice[0] != '\0') {
+            PRINT_ERROR("%s", TEXT_SAFE(c->source.notice));
+        }
         error = connection_options_new(c->source_context.settings, &c->source.connection, text);
     }
     if (error != ERR_NONE) {

@@ -1,7 +1,6 @@
 /* What other features may use of this one. */
 #pragma once
 
-#include "console/features/records/commands.h"
 #include "console/features/records/commands/record_options.h"
 #include "console/features/records/commands/set_aside_consume.h"
 #include "console/features/records/formats/format.h"
