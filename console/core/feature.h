@@ -4,6 +4,7 @@
 
 struct feature_grammar;
 struct action_ops;
+struct client_settings;
 struct feature_facts;
 struct feature_polling;
 struct health_condition;
@@ -15,6 +16,7 @@ struct feature {
     const struct feature_grammar *grammar; /* text/command.h */
     /* The kinds of action that the change journal names, followed by NULL. */
     const struct action_ops *const *actions;
+    const struct client_settings *settings;    /* client/config/client_config.h */
     const struct feature_facts *facts;         /* core/snapshot/facts.h */
     const struct feature_polling *polling;     /* core/poller/responses/polling.h */
     const struct health_condition *conditions; /* core/health/health_conditions.h */

@@ -1,4 +1,5 @@
 /* The features of the console. To build it without one, delete its line and its folder. */
+#include "console/client/config/client_config.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/facts.h"
 
@@ -40,4 +41,7 @@ static const struct feature *const features[] = {FEATURES(ADDRESS) nullptr};
 {
     feature_install(features);
     facts_install();
+    FEATURES_EACH(settings, settings) {
+        client_config_add(settings);
+    }
 }

@@ -10,6 +10,7 @@ from source_tree import COMMENT_OR_LITERAL, Finding, line_of
 MODULE = "broker/config/"
 TOPIC_TABLE = MODULE + "topic/topic_setting_table.h"
 CONSOLE_TABLE = "console/client/config/client_config.c"
+FEATURE_SETTINGS = "\nconst struct client_settings "  # A feature of the console defines settings of its own.
 GROUP_SYNONYMS = MODULE + "group_config.c"
 NOT_READERS = (MODULE + "settings_", MODULE + "validate.c", TOPIC_TABLE)
 
@@ -92,7 +93,8 @@ def broker_types(tree):
 
 def check_getters(tree):
     broker = broker_types(tree)
-    console = dict.fromkeys(CONSOLE_ROW.findall(tree.text(CONSOLE_TABLE)) if CONSOLE_TABLE in tree.files else ())
+    tables = [path for path in tree.c_files() if path == CONSOLE_TABLE or FEATURE_SETTINGS in tree.text(path)]
+    console = dict.fromkeys(key for path in tables for key in CONSOLE_ROW.findall(tree.text(path)))
     for path in tree.c_files():
         if not path.startswith(("broker/", "console/")):
             continue

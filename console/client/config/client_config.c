@@ -36,7 +36,7 @@
     JAVA(name_, "PEM|PKCS12|JKS|JCEKS",                                                            \
          "convert the store to PKCS12 with `keytool -importkeystore`")
 
-const struct setting_def client_config_defs[] = {
+static const struct setting_def own_defs[] = {
     ROW("command.config", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "path of a Kafka client properties file"),
     ROW("map", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
@@ -181,20 +181,6 @@ const struct setting_def client_config_defs[] = {
         SETTING_ANY_CASE,
         "https to verify the registry's host name, or empty to skip verification"),
 
-    ROW("connect.url", SETTING_LIST, NULL, NULL, 0,
-        "http or https addresses of the workers of a Kafka Connect cluster"),
-    ROW("connect.*url", SETTING_LIST, NULL, NULL, 0,
-        "connect.NAME.url defines a named Connect cluster; below, * is NAME. or is empty"),
-    SECRET("connect.*basic.auth.user.info", "USER:PASSWORD for the Connect cluster"),
-    SECRET("connect.*bearer.auth.token", "bearer token for the Connect cluster"),
-    TEXT("connect.*ssl.truststore.location", "its CA certificates; by default, the system's"),
-    SECRET("connect.*ssl.truststore.password", "password of that truststore"),
-    TEXT("connect.*ssl.keystore.location", "client certificate and key for the Connect cluster"),
-    SECRET("connect.*ssl.keystore.password", "password of that keystore"),
-    SECRET("connect.*ssl.key.password", "password of its private key"),
-    ROW("connect.*ssl.endpoint.identification.algorithm", SETTING_STRING, "https", "https|",
-        SETTING_ANY_CASE, "https to verify a worker's host name, or empty to skip verification"),
-
     /* The format of a store is detected from its contents. */
     STORE_TYPE("ssl.keystore.type"),
     STORE_TYPE("ssl.truststore.type"),
@@ -223,10 +209,35 @@ const struct setting_def client_config_defs[] = {
     {.name = NULL},
 };
 
+enum { MAX_PARTS = 8 };
+
+static const struct setting_def *parts[MAX_PARTS + 1] = {own_defs};
+static const struct client_settings *added[MAX_PARTS];
+static size_t added_count;
+
+void client_config_add(const struct client_settings *settings)
+{
+    ASSERT(added_count + 1 < MAX_PARTS);
+    added[added_count++] = settings;
+    parts[added_count] = settings->defs;
+}
+
+const struct setting_def *const *client_config_parts(void)
+{
+    return parts;
+}
+
+enum err client_config_check(const struct settings *s, struct err_text *text)
+{
+    FOR_EACH(settings, added, added_count) {
+        RETURN_IF_ERROR((*settings)->check(s, text));
+    }
+    return ERR_NONE;
+}
+
 struct settings *client_config_new(void)
 {
-    const struct setting_def *parts[] = {client_config_defs};
-    return settings_new(settings_table_new(parts, 1));
+    return settings_new(settings_table_new(parts, added_count + 1));
 }
 
 void client_config_free(struct settings *s)

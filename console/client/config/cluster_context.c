@@ -12,7 +12,6 @@
 #include "common/secrets/write_file.h"
 #include "console/client/config/client_config.h"
 #include "console/client/config/client_properties.h"
-#include "console/client/config/connect_config.h"
 
 enum { PATH_BYTES = 4096, NAMES_BYTES = 300, MAX_CONTEXTS = 256 };
 
@@ -233,7 +232,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, boo
         e = client_properties_load(c->settings, !is_chosen, &c->notice, text);
     }
     if (e == ERR_NONE) {
-        e = connect_config_check(c->settings, text);
+        e = client_config_check(c->settings, text);
     }
     if (e == ERR_NONE && settings_list(c->settings, "schema.registry.url").count > 0) {
         e = library_load(&library_curl, "schema.registry.url", text);

@@ -8,11 +8,14 @@
 
 static const char *help_of(const struct parameter *row)
 {
-    const struct setting_def *def = client_config_defs;
-    while (row->setting != NULL && strcmp(def->name, row->setting) != 0) {
-        def++;
+    for (auto part = client_config_parts(); row->setting != NULL && *part != NULL; part++) {
+        for (const struct setting_def *def = *part; def->name != NULL; def++) {
+            if (strcmp(def->name, row->setting) == 0) {
+                return def->doc;
+            }
+        }
     }
-    return row->setting != NULL ? def->doc : row->help;
+    return row->help;
 }
 
 static const struct status_row {
@@ -254,9 +257,11 @@ static void man_settings(struct bytes *to)
         to, "These connection settings go in a section of console.ini. Those that are Kafka client "
             "properties may also go in the file given by --command-config. If the settings contain "
             "no password, it is read from --password-file or BARNABAS_PASSWORD, or prompted for.");
-    for (const struct setting_def *def = client_config_defs; def->name != NULL; def++) {
-        if (def->effect == EFFECT_IMPLEMENTED) {
-            man_term(to, def->name, def->doc);
+    for (auto part = client_config_parts(); *part != NULL; part++) {
+        for (const struct setting_def *def = *part; def->name != NULL; def++) {
+            if (def->effect == EFFECT_IMPLEMENTED) {
+                man_term(to, def->name, def->doc);
+            }
         }
     }
 }

@@ -2,9 +2,9 @@
 
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
-#include "console/client/config/connect_config.h"
 #include "console/core/poller/poller.h"
 #include "console/core/snapshot/fields.h"
+#include "console/features/connect/connect_config.h"
 #include "console/features/connect/responses.h"
 
 #define CONNECT_LISTING_PATH "/connectors?expand=status&expand=info"

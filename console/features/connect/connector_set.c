@@ -13,10 +13,10 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/client/config/cluster_context.h"
-#include "console/client/config/connect_config.h"
 #include "console/core/engine/action_rest.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
+#include "console/features/connect/connect_config.h"
 #include "console/features/connect/connect_poller.h"
 #include "console/features/connect/connector_action.h"
 #include "console/features/connect/kinds.h"

@@ -4,6 +4,7 @@
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/core/views/screens.h"
+#include "console/features/connect/connect_config.h"
 #include "console/features/connect/connector_effects.h"
 #include "console/features/connect/facts.h"
 #include "console/features/connect/kinds.h"
@@ -128,6 +129,7 @@ const struct feature feature_connect = {
     .name = "connect",
     .grammar = &grammar,
     .actions = actions,
+    .settings = &connect_config_settings,
     .facts = &connect_facts,
     .polling = &connect_polling,
     .conditions = connect_conditions,

@@ -3,9 +3,7 @@
  * are never inherited, so one cluster's credentials cannot reach another. */
 #pragma once
 
-#include "common/base/prelude.h"
-
-struct settings;
+#include "console/client/config/client_config.h"
 
 #define CONNECT_DEFAULT_CLUSTER "default"
 #define CONNECT_UNCONFIGURED_TEXT                                                                  \
@@ -18,11 +16,11 @@ struct connect_endpoint {
     char prefix[64]; /* Of its settings: "connect." or "connect.NAME.". */
 };
 
+extern const struct client_settings connect_config_settings;
+
 /* Lists the clusters, the default one first, and returns their number. `s` may be NULL. */
 int connect_config_list(const struct settings *s,
                         struct connect_endpoint out[CONNECT_MAX_CLUSTERS]);
-/* Returns ERR_INVALID if a connect.* setting belongs to none of those clusters. */
-enum err connect_config_check(const struct settings *s, struct err_text *text);
 /* Finds the cluster of an argument "[CLUSTER/]CONNECTOR", and returns the connector's name within
  * it. The default cluster and a context's only cluster need not be named. On failure, returns NULL
  * and sets `text`. */

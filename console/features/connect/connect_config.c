@@ -1,4 +1,4 @@
-#include "console/client/config/connect_config.h"
+#include "console/features/connect/connect_config.h"
 
 #include "common/base/config.h"
 #include "common/libraries/libraries.h"
@@ -23,7 +23,8 @@ int connect_config_list(const struct settings *s, struct connect_endpoint out[CO
     return count;
 }
 
-enum err connect_config_check(const struct settings *s, struct err_text *text)
+/* Returns ERR_INVALID if a connect.* setting belongs to no cluster. */
+static enum err check_settings(const struct settings *s, struct err_text *text)
 {
     struct connect_endpoint all[CONNECT_MAX_CLUSTERS];
     int count = connect_config_list(s, all);
@@ -47,6 +48,34 @@ enum err connect_config_check(const struct settings *s, struct err_text *text)
     }
     return count > 0 ? library_load(&library_curl, "Kafka Connect", text) : ERR_NONE;
 }
+
+#define ROW(name_, type_, doc_) {.name = (name_), .type = (type_), .unit = "", .doc = (doc_)}
+
+static const struct setting_def defs[] = {
+    ROW("connect.url", SETTING_LIST,
+        "http or https addresses of the workers of a Kafka Connect cluster"),
+    ROW("connect.*url", SETTING_LIST,
+        "connect.NAME.url defines a named Connect cluster; below, * is NAME. or is empty"),
+    ROW("connect.*basic.auth.user.info", SETTING_PASSWORD, "USER:PASSWORD for the Connect cluster"),
+    ROW("connect.*bearer.auth.token", SETTING_PASSWORD, "bearer token for the Connect cluster"),
+    ROW("connect.*ssl.truststore.location", SETTING_STRING,
+        "its CA certificates; by default, the system's"),
+    ROW("connect.*ssl.truststore.password", SETTING_PASSWORD, "password of that truststore"),
+    ROW("connect.*ssl.keystore.location", SETTING_STRING,
+        "client certificate and key for the Connect cluster"),
+    ROW("connect.*ssl.keystore.password", SETTING_PASSWORD, "password of that keystore"),
+    ROW("connect.*ssl.key.password", SETTING_PASSWORD, "password of its private key"),
+    {.name = "connect.*ssl.endpoint.identification.algorithm",
+     .type = SETTING_STRING,
+     .default_text = "https",
+     .choices = "https|",
+     .unit = "",
+     .flags = SETTING_ANY_CASE,
+     .doc = "https to verify a worker's host name, or empty to skip verification"},
+    {.name = NULL},
+};
+
+const struct client_settings connect_config_settings = {defs, check_settings};
 
 const char *connect_config_resolve(const struct settings *s, const char *argument,
                                    struct connect_endpoint *out, struct err_text *text)
