@@ -1,7 +1,5 @@
 #include "console/features/backups/backup_list.h"
 
-#include "common/wire/messages/list_blocked_principals.h"
-#include "common/wire/messages/list_deleted_topics.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/term/column.h"
@@ -12,13 +10,6 @@ struct backup_listing {
     struct catalog catalog;
     struct table table;
 };
-
-/* Returns the exit status. */
-static int report_error(const struct err_text *error)
-{
-    fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(error->text));
-    return 3;
-}
 
 /* Returns false, with c->error, on failure. */
 static bool read_catalog(const struct options *o, struct catalog *c)
@@ -32,28 +23,6 @@ static bool read_catalog(const struct options *o, struct catalog *c)
         admin.timeout_ms = o->has_timeout ? o->timeout_ms : ADMIN_STORE_TIMEOUT_MS;
     }
     return c->error.text[0] == '\0';
-}
-
-static void begin_table(struct backup_listing *l, const struct field_table *fields)
-{
-    struct column *columns = arena_array(&l->arena, TABLE_MAX_COLUMNS, sizeof *columns);
-    int count = 0;
-    for (const struct field *f = fields->rows; f->kind != FIELD_END; f++) {
-        columns[count] = (struct column){
-            .of = fields, .key = f->key, .align = f->unit <= UNIT_FLAG ? TEXT_LEFT : TEXT_RIGHT};
-        count += f->heading != NULL;
-    }
-    table_init(&l->table, columns, count);
-    l->table.fields = fields;
-    table_begin(&l->table);
-}
-
-/* Also frees the listing. */
-static int print_listing(struct backup_listing *l, const struct options *o, int status)
-{
-    status = list_options_print(o, &l->table) ? status : 2;
-    arena_free(&l->arena);
-    return fflush(stdout) == 0 ? status : 3;
 }
 
 static void add_topic_row(struct backup_listing *l, const struct catalog_topic *t)
@@ -118,12 +87,15 @@ int backup_list_run(const struct options *o)
         c->pattern_count = 1;
     }
     if (!read_catalog(o, c)) {
+        PRINT_ERROR("%s", TEXT_SAFE(c->error.text));
         arena_free(&l.arena);
-        return report_error(&c->error);
+        return 3;
     }
-    begin_table(&l, c->options.lists_points ? &catalog_point_fields
-                    : c->pattern_count > 0  ? &catalog_partition_fields
-                                            : &catalog_topic_fields);
+    list_options_begin_table(&l.table,
+                             c->options.lists_points ? &catalog_point_fields
+                             : c->pattern_count > 0  ? &catalog_partition_fields
+                                                     : &catalog_topic_fields,
+                             &l.arena);
     bool has_problem = c->problems.count > 0;
     FOR_EACH_ITEM(one, c->clusters) {
         fprintf(o->format == FORMAT_TABLE ? stdout : stderr,
@@ -144,45 +116,7 @@ int backup_list_run(const struct options *o)
                 "points\n",
                 CATALOG_SUMMED_PARTITIONS_MAX);
     }
-    return print_listing(&l, o, has_problem);
-}
-
-int backup_list_deleted_topics(const struct options *o)
-{
-    struct backup_listing l = {0};
-    struct err_text error;
-    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
-    const struct admin_result *result = admin_list_deleted_topics(
-        admin, (struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true,
-                                                    .includes_purges = true});
-    if (!admin_check(result, &error)) {
-        return report_error(&error);
-    }
-    begin_table(&l, &held_topic_fields);
-    const struct list_deleted_topics_response *held = result->response;
-    FOR_EACH_ITEM(t, held->topics) {
-        table_add(&l.table, (struct row){{"", 0}, t, NULL});
-    }
-    return print_listing(&l, o, 0);
-}
-
-int backup_list_blocked_users(const struct options *o)
-{
-    struct backup_listing l = {0};
-    struct err_text error;
-    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
-    const struct admin_result *result = admin_list_blocked_users(admin);
-    if (!admin_check(result, &error)) {
-        return report_error(&error);
-    }
-    begin_table(&l, &blocked_user_fields);
-    const struct list_blocked_principals_response *list = result->response;
-    FOR_EACH_ITEM(p, list->principals) {
-        table_add(&l.table, (struct row){{"", 0}, p, NULL});
-    }
-    FOR_EACH_ITEM(id, list->unconfirmed_nodes) {
-        fprintf(stderr, "barnabas: node %d has not confirmed that it enforces this list\n",
-                (int)*id);
-    }
-    return print_listing(&l, o, list->unconfirmed_nodes.count > 0);
+    int status = list_options_print(o, &l.table) ? has_problem : 2;
+    arena_free(&l.arena);
+    return fflush(stdout) == 0 ? status : 3;
 }

@@ -27,12 +27,6 @@ static const struct parameter list_parameters[] = {
 };
 
 static const struct command commands[] = {
-    {"topic list --deleted", "", "list the deleted topics that are held, backed up or being purged",
-     .run = backup_list_deleted_topics, .options = "filter", .formats = "csv", .position = 20},
-
-    {"user list --blocked", "", "list the blocked users", .run = backup_list_blocked_users,
-     .options = "filter", .formats = "csv", .position = 20},
-
     {"backup describe", "", "show what a disaster would lose of each topic, and the restores",
      .view = &view_backups},
     {"backup list", "[NAME]...",

@@ -26,6 +26,8 @@ static const struct command commands[] = {
      "list the brokers' TLS certificates and when they expire", .view = &view_expiry,
      .section = &section_certificates, .options = "filter", .position = 80},
 
+    {"user list --blocked", "", "list the blocked users", .run = user_block_list,
+     .options = "filter", .formats = "csv", .position = 20},
     {"user list", "", "list the users that have SCRAM credentials, ACLs or quotas",
      .view = &view_users, .position = 10},
     {"user create", "NAME [scram-sha-256|scram-sha-512] [iterations=N]",

@@ -2,10 +2,13 @@
 
 #include "common/wire/messages/list_blocked_principals.h"
 #include "console/client/admin/private_apis.h"
+#include "console/core/app/output/list_options.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
+#include "console/core/term/column.h"
 #include "console/core/text/security_syntax.h"
+#include "console/features/security/commands.h"
 #include "console/features/security/kinds.h"
 
 enum { CONFIRMATION_TIMEOUT_MS = 5000 };
@@ -16,6 +19,28 @@ static enum err set_user(struct action_spec *spec, const char *word, UNUSED stru
         arena_printf(&spec->arena, SECURITY_USER_PREFIX "%s",
                      security_unescape(&spec->arena, security_user_name(word)));
     return ERR_NONE;
+}
+
+int user_block_list(const struct options *o)
+{
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    const struct admin_result *result = admin_list_blocked_users(admin);
+    const struct list_blocked_principals_response *listed = result->response;
+    struct err_text error;
+    if (!admin_check(result, &error)) {
+        PRINT_ERROR("%s", TEXT_SAFE(error.text));
+        return 3;
+    }
+    struct table table;
+    list_options_begin_table(&table, &blocked_user_fields, admin.arena);
+    FOR_EACH_ITEM(p, listed->principals) {
+        table_add(&table, (struct row){{"", 0}, p, NULL});
+    }
+    FOR_EACH_ITEM(id, listed->unconfirmed_nodes) {
+        PRINT_ERROR("node %d has not confirmed that it enforces this list", (int)*id);
+    }
+    int status = list_options_print(o, &table) ? listed->unconfirmed_nodes.count > 0 : 2;
+    return fflush(stdout) == 0 ? status : 3;
 }
 
 static void query(struct action_query *q, UNUSED const struct action_spec *spec,

@@ -20,6 +20,8 @@ static const struct command_noun nouns[] = {
 static const struct command commands[] = {
     {"topic list", "[PATTERN]", "list the topics", .view = &view_topics,
      .common = "list the topics", .position = 10},
+    {"topic list --deleted", "", "list the deleted topics that are held, backed up or being purged",
+     .run = held_topics_list, .options = "filter", .formats = "csv", .position = 20},
     {"topic create", "NAME [PARTITIONS [REPLICAS]] [KEY=VALUE]...",
      "create a topic; omitted values are the cluster's defaults", .action = &action_topic_create,
      .prepare = topic_create_prepare, .example = "orders 6 3 retention.ms=7d", .position = 100},

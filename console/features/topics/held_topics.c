@@ -5,8 +5,32 @@
 #include "console/base/time_format.h"
 #include "console/client/admin/call.h"
 #include "console/client/admin/private_apis.h"
+#include "console/core/app/output/list_options.h"
+#include "console/core/term/column.h"
+#include "console/features/topics/commands.h"
 
 enum { STRANDED_NAMES_BYTES = 120 };
+
+int held_topics_list(const struct options *o)
+{
+    LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
+    const struct admin_result *result = admin_list_deleted_topics(
+        admin, (struct list_deleted_topics_request){WIRE_STR_NULL, .includes_backups = true,
+                                                    .includes_purges = true});
+    const struct list_deleted_topics_response *listed = result->response;
+    struct err_text error;
+    if (!admin_check(result, &error)) {
+        PRINT_ERROR("%s", TEXT_SAFE(error.text));
+        return 3;
+    }
+    struct table table;
+    list_options_begin_table(&table, &held_topic_fields, admin.arena);
+    FOR_EACH_ITEM(t, listed->topics) {
+        table_add(&table, (struct row){{"", 0}, t, NULL});
+    }
+    int status = list_options_print(o, &table) ? 0 : 2;
+    return fflush(stdout) == 0 ? status : 3;
+}
 
 void held_topics_query(struct action_query *q, const struct action_spec *spec,
                        UNUSED const struct model *m)

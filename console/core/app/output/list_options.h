@@ -12,5 +12,8 @@ bool list_options_apply(const struct options *o, struct table *t);
 bool list_options_filter(struct table *t, const char *expression);
 /* With --watch, separates the next table from the one before: a terminal is cleared. */
 void list_options_begin_output(const struct options *o);
+/* Begins a table that belongs to no view, with a column for each field that has a heading. */
+void list_options_begin_table(struct table *t, const struct field_table *fields,
+                              struct arena *arena);
 /* Ends, prints and frees a table that belongs to no view. Returns as list_options_apply() does. */
 bool list_options_print(const struct options *o, struct table *t);

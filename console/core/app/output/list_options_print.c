@@ -3,7 +3,23 @@
 
 #include "console/base/json_strings.h"
 #include "console/core/app/output/csv_output.h"
+#include "console/core/term/column.h"
 #include "console/core/text/gaps.h"
+
+void list_options_begin_table(struct table *t, const struct field_table *fields,
+                              struct arena *arena)
+{
+    struct column *columns = arena_array(arena, TABLE_MAX_COLUMNS, sizeof *columns);
+    int count = 0;
+    for (const struct field *f = fields->rows; f->kind != FIELD_END; f++) {
+        columns[count] = (struct column){
+            .of = fields, .key = f->key, .align = f->unit <= UNIT_FLAG ? TEXT_LEFT : TEXT_RIGHT};
+        count += f->heading != NULL;
+    }
+    table_init(t, columns, count);
+    t->fields = fields;
+    table_begin(t);
+}
 
 bool list_options_print(const struct options *o, struct table *t)
 {
