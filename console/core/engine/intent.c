@@ -5,7 +5,6 @@
  * failover of the controller only delays the reports. */
 #include "console/core/engine/intent.h"
 
-#include "common/wire/messages/alter_self_healing.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/health/condition_causes.h"
 #include "console/core/snapshot/healing.h"

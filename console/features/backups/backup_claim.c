@@ -8,7 +8,6 @@
  * starts another backup. Both commands are the way out when the store denies a read or a listing,
  * so their previews do not need the catalog. */
 #include "common/wire/messages/claim_prefix.h"
-#include "common/wire/messages/describe_backup.h"
 #include "common/wire/store_lease.h"
 #include "console/client/admin/call.h"
 #include "console/client/admin/private_apis.h"

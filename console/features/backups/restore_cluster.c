@@ -1,6 +1,5 @@
 #include "console/features/backups/restore_cluster.h"
 
-#include "common/wire/messages/list_blocked_principals.h"
 #include "console/base/config_value.h"
 #include "console/client/admin/configs.h"
 #include "console/client/admin/private_apis.h"

@@ -1,7 +1,6 @@
 #include "console/features/bundle/bundle_parts.h"
 
 #include "common/base/printable.h"
-#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/topics.h"

@@ -210,9 +210,7 @@ struct writer {
     const struct action_host *host;
     const struct dead_letters *letters;
     struct dead_letter_counts *counts;
-    struct admin_request creation;
-    struct admin_request old_creation; /* The second attempt, for Kafka before 3.6. */
-    bool uses_old_settings;
+    bool uses_old_settings; /* The second attempt, for Kafka before 3.6. */
     bool has_created_topic;
     struct range_scan *scan;
     struct record_producer *producer;
@@ -229,8 +227,6 @@ struct writer {
 static void release_writer(void *data)
 {
     struct writer *w = data;
-    admin_request_free(&w->creation);
-    admin_request_free(&w->old_creation);
     range_scan_free(w->scan);
     record_producer_free(w->producer);
     FOR_EACH(item, w->items, w->count) {
@@ -377,29 +373,29 @@ static void read_source(struct writer *w)
 
 static void create_topic(struct writer *w);
 
-static void on_created(void *ctx, const struct action_response *response)
+static void on_created(void *ctx, const struct admin_result *result)
 {
     struct writer *w = ctx;
-    w->has_created_topic = response->error == ERR_NONE && response->code == KAFKA_NONE;
+    struct admin_entry topic = admin_entry_at(result, 0);
+    w->has_created_topic = topic.code == KAFKA_NONE;
     if (w->has_created_topic) {
         read_source(w);
         return;
     }
-    if (response->code == KAFKA_INVALID_CONFIG && !w->uses_old_settings &&
-        strstr(response->message, "Unknown topic config name: message.timestamp.") != NULL) {
+    if (topic.code == KAFKA_INVALID_CONFIG && !w->uses_old_settings &&
+        strstr(topic.message, "Unknown topic config name: message.timestamp.") != NULL) {
         w->uses_old_settings = true;
         create_topic(w);
         return;
     }
     /* A topic that another client has just created may be compacted, so that is a failure too. */
-    bool is_unknown = response->error != ERR_NONE ? !response->not_sent
-                                                  : action_error_is_ambiguous(response->code);
+    bool is_unknown =
+        result->error != ERR_NONE ? !result->not_sent : action_error_is_ambiguous(topic.code);
     give_up(w, is_unknown,
-            TEXT_FORMAT(
-                "cannot create %s: %s", w->letters->topic,
-                response->error != ERR_NONE
-                    ? response->why
-                    : TEXT_FORMAT("%s %s", kafka_error_name(response->code), response->message)),
+            TEXT_FORMAT("cannot create %s: %s", w->letters->topic,
+                        result->error != ERR_NONE
+                            ? result->message
+                            : TEXT_FORMAT("%s %s", kafka_error_name(topic.code), topic.message)),
             "No record was copied. Create the topic, or name another with --dead-letter, and "
             "repeat the command.");
 }
@@ -423,9 +419,7 @@ static void create_topic(struct writer *w)
         {"message.timestamp.after.max.ms",
          arena_printf(&r->arena, "%" PRId64, d->limits.after_max_ms)}};
     int count = (int)ARRAY_LENGTH(configs) - w->uses_old_settings;
-    struct admin_request *creation = w->uses_old_settings ? &w->old_creation : &w->creation;
-    admin_request_init(creation, r->client, r->plan, r->batch, on_created, w);
-    admin_create_topics(admin_request_admin(creation, NULL),
+    admin_create_topics(admin_request_admin_with(r, on_created, w),
                         &(struct resource_change){d->topic, 1, d->new_replicas, {configs, count}},
                         1);
 }

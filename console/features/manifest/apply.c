@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/list_deleted_topics.h"
 #include "console/client/admin/configs.h"
 #include "console/client/admin/groups.h"
 #include "console/client/admin/private_apis.h"

@@ -13,8 +13,6 @@
 #include "common/wire/messages/describe_policies.h"
 #include "common/wire/messages/describe_restores.h"
 #include "common/wire/messages/describe_self_healing.h"
-#include "common/wire/messages/list_blocked_principals.h"
-#include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
 #include "console/client/admin/call.h"

@@ -1,6 +1,5 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
-#include "common/wire/messages/metadata.h"
 #include "console/client/admin/call.h"
 #include "console/client/admin/partitions.h"
 #include "console/client/admin/topics.h"

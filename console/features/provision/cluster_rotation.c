@@ -10,7 +10,6 @@
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_delegation_token.h"
-#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "console/base/advice.h"
 #include "console/base/clock.h"

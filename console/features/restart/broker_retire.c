@@ -6,8 +6,6 @@
  * Failure modes: the first step that fails ends the command. Each step depends only on what the
  * cluster shows, so the same command continues, also for another operator. The mark stays if the
  * node may be about to stop, and that command takes it over. */
-#include "common/wire/messages/describe_statistics.h"
-#include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/statistics.h"
 #include "console/base/advice.h"
 #include "console/base/clock.h"

@@ -1,7 +1,6 @@
 #include "console/features/restart/node_watch.h"
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_statistics.h"
 #include "common/wire/statistics.h"
 #include "console/client/admin/cluster.h"
 #include "console/client/admin/private_apis.h"

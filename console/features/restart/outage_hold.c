@@ -14,7 +14,6 @@
 #include <uv.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/alter_self_healing.h"
 #include "console/base/clock.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/security.h"

@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include "common/sasl/scram.h"
-#include "common/wire/messages/alter_policies.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/security.h"
 #include "console/features/security/security_internal.h"

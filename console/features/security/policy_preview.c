@@ -1,7 +1,6 @@
 #include "console/features/security/policy_preview.h"
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/alter_policies.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/fields.h"

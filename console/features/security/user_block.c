@@ -1,6 +1,5 @@
 /* `user block` and `user unblock`. They end when every node has applied the change. */
 
-#include "common/wire/messages/list_blocked_principals.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/engine/action_ops.h"

@@ -1,7 +1,6 @@
 #include "console/features/topics/held_topics.h"
 
 #include "common/wire/messages/alter_deleted_topic.h"
-#include "common/wire/messages/list_deleted_topics.h"
 #include "console/base/time_format.h"
 #include "console/client/admin/call.h"
 #include "console/client/admin/private_apis.h"

@@ -1,5 +1,4 @@
 /* Deletes a topic, and says whether the cluster holds its data. */
-#include "common/wire/messages/list_deleted_topics.h"
 #include "console/base/time_format.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/topics.h"
