@@ -22,8 +22,7 @@ void action_rest_query(struct action_query *q, const char *method, const char *p
 /* Discards the query, which the engine starts again after the next poll. The caller bounds this. */
 void action_rest_repeat_query(struct action_query *q);
 
-/* Sends a request for the rows of r->batch. r->read_response, if it is set,
- * receives the struct rest_response, and may rewrite r->message and r->result, or send the next
- * request. */
+/* Sends a request for the rows of r->batch. If r->read_response is set, it may rewrite r->message
+ * and r->result, or send the next request. */
 void action_rest_send(struct admin_request *r, const struct action *a, const char *method,
                       const char *path, const json_t *body);
