@@ -18,7 +18,6 @@
 #include "common/wire/self_healing.h"
 #include "console/base/text_format.h"
 #include "console/core/engine/action_plan.h"
-#include "console/core/poller/restore_api.h"
 #include "console/core/snapshot/model.h"
 
 enum {

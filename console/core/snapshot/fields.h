@@ -110,16 +110,15 @@ struct field_table {
     size_t used_room_bytes;  /* Of the row of the kind FIELD_FACTS. */
 };
 
-extern struct field_table backlog_fields, held_topic_fields, blocked_user_fields,
-    model_broker_fields, broker_status_fields, certificate_fields, client_failure_fields,
-    client_fields, client_list_fields, client_partition_fields, conflict_fields,
-    damaged_range_fields, dir_fields, dir_replica_fields, event_fields, failure_fields,
-    feature_fields, goal_fields, group_fields, healing_fields, integrity_fields, member_fields,
-    model_fields, offset_fields, partition_fields, progress_fields, quorum_fields, rate_fields,
-    reassignment_fields, replica_fields, security_entry_fields, setting_fields, setting_list_fields,
-    subtopology_fields, task_fields, tiering_fields, topic_fields, topology_topic_fields,
-    transaction_fields, transaction_list_fields, transaction_partition_fields, voter_fields,
-    set_aside_entry_fields;
+extern struct field_table backlog_fields, model_broker_fields, broker_status_fields,
+    certificate_fields, client_failure_fields, client_fields, client_list_fields,
+    client_partition_fields, conflict_fields, damaged_range_fields, dir_fields, dir_replica_fields,
+    event_fields, failure_fields, feature_fields, goal_fields, group_fields, healing_fields,
+    integrity_fields, member_fields, model_fields, offset_fields, partition_fields, progress_fields,
+    quorum_fields, rate_fields, reassignment_fields, replica_fields, security_entry_fields,
+    setting_fields, setting_list_fields, subtopology_fields, task_fields, tiering_fields,
+    topic_fields, topology_topic_fields, transaction_fields, transaction_list_fields,
+    transaction_partition_fields, voter_fields, set_aside_entry_fields;
 
 /* Returns a shared struct in which every field has its initial value. Event-loop thread only. */
 const void *fields_initial(struct field_table *t);

@@ -5,6 +5,7 @@
 #include "console/core/health/health.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/security.h"
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
 #include "console/core/term/row_selection.h"

@@ -12,6 +12,7 @@
 #include "console/client/admin/call.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
+#include "console/features/backups/catalog.h"
 #include "console/features/backups/kinds.h"
 
 struct fork_result {

@@ -3,6 +3,7 @@
 #include "console/base/time_format.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/undo.h"
+#include "console/features/backups/catalog.h"
 
 enum { NAMED_TOPICS_MAX = 5 };
 

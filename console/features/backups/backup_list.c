@@ -3,6 +3,7 @@
 #include "console/client/admin/private_apis.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/term/column.h"
+#include "console/features/backups/catalog.h"
 #include "console/features/backups/facts.h"
 
 struct backup_listing {

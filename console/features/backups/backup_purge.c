@@ -13,6 +13,7 @@
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/record_loss.h"
 #include "console/features/backups/backup_options.h"
+#include "console/features/backups/catalog.h"
 #include "console/features/backups/kinds.h"
 
 struct purge_query {

@@ -1,5 +1,4 @@
 #include "console/core/feature.h"
-#include "console/core/poller/restore_api.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
@@ -7,6 +6,7 @@
 #include "console/features/backups/backup_effects.h"
 #include "console/features/backups/backup_list.h"
 #include "console/features/backups/backup_options.h"
+#include "console/features/backups/catalog.h"
 #include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
 #include "console/features/backups/screens.h"

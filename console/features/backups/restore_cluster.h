@@ -3,7 +3,7 @@
 #pragma once
 
 #include "console/client/admin/configs.h"
-#include "console/core/poller/restore_api.h"
+#include "console/features/backups/catalog.h"
 
 struct action_plan;
 struct action_query;

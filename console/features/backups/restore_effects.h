@@ -2,7 +2,7 @@
  * overrides, new readers and writers, expired records and borrowed objects. */
 #pragma once
 
-#include "console/core/poller/restore_api.h"
+#include "console/features/backups/catalog.h"
 
 struct action_plan;
 

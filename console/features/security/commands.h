@@ -9,5 +9,7 @@ struct options;
 /* Returns the exit status: 0, 1 if the output could not be written, or 3 if the token was not found
  * or the cluster did not respond. */
 int token_export_run(const struct options *o);
+
+/* user_block.c */
 /* `user list --blocked` returns 1 if a node has not confirmed the list. */
 int user_block_list(const struct options *o);

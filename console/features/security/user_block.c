@@ -7,6 +7,7 @@
 #include "console/core/engine/consequences.h"
 #include "console/core/term/column.h"
 #include "console/core/text/security_syntax.h"
+#include "console/features/security/blocked_user_fields.h"
 #include "console/features/security/commands.h"
 #include "console/features/security/kinds.h"
 

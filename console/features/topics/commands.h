@@ -7,5 +7,6 @@ struct options;
 
 /* topic_create.c */
 enum err topic_create_prepare(struct options *o, struct err_text *text);
-/* `topic list --deleted`. Returns the exit status. */
+
+/* held_topics.c */
 int held_topics_list(const struct options *o);

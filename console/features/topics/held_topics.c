@@ -7,6 +7,7 @@
 #include "console/core/app/output/list_options.h"
 #include "console/core/term/column.h"
 #include "console/features/topics/commands.h"
+#include "console/features/topics/held_topic_fields.h"
 
 enum { STRANDED_NAMES_BYTES = 120 };
 

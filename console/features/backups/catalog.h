@@ -1,4 +1,4 @@
-/* The client's side of the private APIs for backups and deleted topics. It does no I/O. */
+/* Collects the catalog of a backup from the pages of DescribeBackup. It does no I/O. */
 #pragma once
 
 #include "common/wire/messages/describe_backup.h"

@@ -1,4 +1,4 @@
-#include "console/core/poller/restore_api.h"
+#include "console/features/backups/catalog.h"
 
 #include <fnmatch.h>
 
