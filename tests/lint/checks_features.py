@@ -11,6 +11,7 @@ BELOW_FEATURES = ('console/base/', 'console/client/', 'console/core/')
 REMOVABLE = ('backups', 'connect', 'mirror')
 WIRE_USERS = re.compile(
     r'console/(client/|core/poller/|features/\w+/poll\w*\.[ch]'  # The client, the poller, and its parts in features.
+    r'|features/\w+/client\.[ch]'  # The client's part for a removable feature's private APIs.
     r'|features/(records/scan|mirror/copy)/)'  # The paths that move records.
 )
 

@@ -108,3 +108,5 @@ bool admin_may_recover(struct admin admin, const struct admin_result *result);
 struct admin_entry admin_entry_at(const struct admin_result *result, int index);
 /* Returns the first entry that failed, or else admin_entry_at() of the first resource. */
 struct admin_entry admin_first_failure(const struct admin_result *result);
+/* Returns a deep copy of result->response in another arena. */
+void *admin_copy_response(const struct admin_result *result, struct arena *arena);

@@ -26,11 +26,17 @@ static int64_t monotonic_ms()
     return (int64_t)(uv_hrtime() / 1000000);
 }
 
-void *admin_call_copy(const struct wire_message *schema, const void *message, struct arena *arena)
+static void *copy_message(const struct wire_message *schema, const void *message,
+                          struct arena *arena)
 {
     void *copy = arena_alloc(arena, wire_message_size(schema));
     wire_value_copy(wire_value_of(schema, 0, copy), wire_value_view(schema, 0, message), arena);
     return copy;
+}
+
+void *admin_copy_response(const struct admin_result *result, struct arena *arena)
+{
+    return copy_message(result->api->response, result->response, arena);
 }
 
 /* Kafka's schemas have several names for the same thing. Returns NULL if `value` has none. */
@@ -190,7 +196,7 @@ void *admin_call_send(struct admin admin, struct admin_call call)
     *p = (struct pending_call){
         .admin = admin,
         .call = call,
-        .body = call.borrows_body ? nullptr : admin_call_copy(call.schema, call.body, admin.arena),
+        .body = call.borrows_body ? nullptr : copy_message(call.schema, call.body, admin.arena),
         .deadline_ms = monotonic_ms() + admin.timeout_ms,
         .result = arena_alloc(admin.arena, call.result_bytes)};
     p->request = client_request_of(api->key, call.borrows_body ? call.body : p->body,

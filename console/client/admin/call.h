@@ -1,5 +1,6 @@
-/* What the functions of the typed client are made of. A feature uses this header only for a private
- * API that no other feature needs. The rules are those of admin.h. */
+/* What the functions of the typed client are made of. A feature that can be removed uses this
+ * header in its client.c, for the private APIs that only it needs. The rules are those of admin.h.
+ */
 #pragma once
 
 #include "console/client/admin/admin.h"
@@ -35,9 +36,6 @@ void *admin_call_send(struct admin admin, struct admin_call call);
                                                __VA_ARGS__})
 /* The members of a struct admin_call whose result is a `struct type` that `function` fills in. */
 #define ADMIN_READS(type, function) .read = (function), .result_bytes = sizeof(struct type)
-
-/* Returns a deep copy of a message in `arena`. */
-void *admin_call_copy(const struct wire_message *schema, const void *message, struct arena *arena);
 
 /* Evaluates to the last element of a request's `topics`, after adding one unless its member `key`
  * is `topic`. The array must have grown only in this way. */

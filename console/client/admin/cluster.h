@@ -1,6 +1,7 @@
 /* Questions and changes about a cluster's nodes and features. See admin.h for the rules. */
 #pragma once
 
+#include "common/base/uuid.h"
 #include "console/client/admin/admin.h"
 
 struct admin_node {

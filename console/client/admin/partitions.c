@@ -4,16 +4,19 @@
 #include "common/wire/messages/alter_replica_log_dirs.h"
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/elect_leaders.h"
+#include "common/wire/messages/fetch.h"
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/write_txn_markers.h"
 #include "console/client/admin/call.h"
 
+enum { CONSUMER = -1, DEBUGGER = -2 }; /* Replica ids. A follower serves only the second. */
+
 const struct admin_result *admin_list_offsets(struct admin admin, int32_t broker,
                                               struct admin_partitions partitions,
                                               enum admin_log_position position)
 {
-    enum { CONSUMER = -1, DEBUGGER = -2, LATEST = -1, EARLIEST = -2 };
+    enum { LATEST = -1, EARLIEST = -2 };
     struct list_offsets_request body = {.replica_id =
                                             position == ADMIN_REPLICA_END ? DEBUGGER : CONSUMER};
     FOR_EACH_ITEM(p, partitions) {
@@ -25,6 +28,52 @@ const struct admin_result *admin_list_offsets(struct admin admin, int32_t broker
     }
     return ADMIN_CALL(admin, list_offsets, &body, .node = cluster_broker(broker),
                       .entries = "topics.partitions");
+}
+
+static void read_logs(struct admin_result *result, struct arena *arena)
+{
+    const struct fetch_response *from = result->response;
+    FOR_EACH_ITEM(t, from->responses) {
+        FOR_EACH_ITEM(p, t->partitions) {
+            *PUSH_ITEM(arena, *(struct admin_logs *)result) = (struct admin_log){
+                t->topic.data,       p->partition_index, p->error_code,
+                p->log_start_offset, p->high_watermark,  p->diverging_epoch.end_offset,
+                p->records};
+        }
+    }
+}
+
+static const struct admin_logs *fetch(struct admin admin, int32_t broker,
+                                      struct admin_partitions partitions, int32_t replica_id)
+{
+    enum { BY_ID = 13 };
+    WIRE_MESSAGE(fetch_request, body);
+    body.replica_id = replica_id;
+    FOR_EACH_ITEM(p, partitions) {
+        auto topic = ADMIN_TOPIC(admin.arena, body.topics, topic, p->topic);
+        struct fetch_request_partition *to = PUSH_ITEM(admin.arena, topic->partitions);
+        wire_struct_defaults(&wire_struct_fetch_request_partition, to);
+        to->partition = p->partition;
+        to->fetch_offset = p->offset;
+        to->last_fetched_epoch = p->epoch;
+        /* The first batch is returned whatever its size. */
+        to->partition_max_bytes = replica_id == CONSUMER ? 1 : 0;
+    }
+    return ADMIN_CALL(admin, fetch, &body, .node = cluster_broker(broker), .below_version = BY_ID,
+                      ADMIN_READS(admin_logs, read_logs));
+}
+
+const struct admin_logs *admin_read_batch(struct admin admin, int32_t leader,
+                                          struct admin_partition partition)
+{
+    partition.epoch = -1;
+    return fetch(admin, leader, (struct admin_partitions){&partition, 1}, CONSUMER);
+}
+
+const struct admin_logs *admin_compare_epochs(struct admin admin, int32_t broker,
+                                              struct admin_partitions partitions)
+{
+    return fetch(admin, broker, partitions, DEBUGGER);
 }
 
 const struct admin_result *admin_delete_records(struct admin admin, int32_t leader,

@@ -1,5 +1,5 @@
-/* Questions and changes about partitions. Each result has an entry for each partition. See admin.h
- * for the rules. */
+/* Questions and changes about partitions. A result has an entry or an item for each partition. See
+ * admin.h for the rules. */
 #pragma once
 
 #include "console/client/admin/admin.h"
@@ -12,6 +12,7 @@ struct admin_partition {
     const int32_t *replicas;
     int replica_count;
     const char *dir;
+    int32_t epoch;
 };
 
 /* The partitions of a topic must be adjacent. */
@@ -36,6 +37,28 @@ enum admin_log_position {
 const struct admin_result *admin_list_offsets(struct admin admin, int32_t broker,
                                               struct admin_partitions partitions,
                                               enum admin_log_position position);
+struct admin_log {
+    const char *topic;
+    int32_t partition;
+    enum kafka_error code;
+    int64_t start_offset;
+    int64_t high_watermark;
+    int64_t epoch_end_offset; /* Where the log diverges from the given epoch and offset, or -1. */
+    struct wire_records records;
+};
+
+struct admin_logs {
+    struct admin_result result;
+    struct admin_log *items; /* A throttled response has none. */
+    int count;
+};
+
+/* Reads the one batch at the partition's `offset` from its leader. */
+const struct admin_logs *admin_read_batch(struct admin admin, int32_t leader,
+                                          struct admin_partition partition);
+/* Asks any replica whether `epoch` reaches `offset` in its own logs (KIP-595). */
+const struct admin_logs *admin_compare_epochs(struct admin admin, int32_t broker,
+                                              struct admin_partitions partitions);
 /* Deletes the records before each `offset`. */
 const struct admin_result *admin_delete_records(struct admin admin, int32_t leader,
                                                 struct admin_partitions partitions);

@@ -144,10 +144,26 @@ const struct admin_result *admin_alter_credential(struct admin admin,
                       .entries = "results");
 }
 
-const struct admin_result *admin_describe_tokens(struct admin admin, bool lists_none)
+static void read_tokens(struct admin_result *result, struct arena *arena)
+{
+    const struct describe_delegation_token_response *from = result->response;
+    FOR_EACH_ITEM(t, from->tokens) {
+        *PUSH_ITEM(arena, *(struct admin_tokens *)result) =
+            (struct admin_listed_token){t->token_id.data, t->principal_name.data,
+                                        t->token_requester_principal_name.data, t->hmac, t};
+    }
+}
+
+const struct admin_tokens *admin_describe_tokens(struct admin admin, bool lists_none)
 {
     struct describe_delegation_token_request body = {.owners.count = lists_none ? 0 : -1};
-    return ADMIN_CALL(admin, describe_delegation_token, &body);
+    return ADMIN_CALL(admin, describe_delegation_token, &body,
+                      ADMIN_READS(admin_tokens, read_tokens));
+}
+
+const struct admin_listed_token *admin_find_token(const struct admin_tokens *tokens, const char *id)
+{
+    return ARRAY_FIND(token, tokens->items, tokens->count, str_equal(token->id, id));
 }
 
 static void read_new_token(struct admin_result *result, UNUSED struct arena *arena)

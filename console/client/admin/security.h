@@ -49,9 +49,26 @@ struct admin_credential {
 const struct admin_result *admin_alter_credential(struct admin admin,
                                                   struct admin_credential credential);
 
-/* Lists the tokens that the user may see (KIP-48), in a struct describe_delegation_token_response.
- * With `lists_none`, it only shows whether the user may use tokens. */
-const struct admin_result *admin_describe_tokens(struct admin admin, bool lists_none);
+struct admin_listed_token {
+    const char *id;
+    const char *owner; /* These two are names without their type. */
+    const char *requester;
+    struct wire_bytes hmac; /* The token's password. */
+    const struct describe_delegation_token_response_token *response;
+};
+
+struct admin_tokens {
+    struct admin_result result;
+    struct admin_listed_token *items;
+    int count;
+};
+
+/* Lists the tokens that the user may see (KIP-48). With `lists_none`, it only shows whether the
+ * user may use tokens. */
+const struct admin_tokens *admin_describe_tokens(struct admin admin, bool lists_none);
+/* Returns NULL if the token is not listed. `id` may be NULL. */
+const struct admin_listed_token *admin_find_token(const struct admin_tokens *tokens,
+                                                  const char *id);
 
 struct admin_token {
     struct admin_result result;

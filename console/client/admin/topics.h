@@ -1,6 +1,7 @@
 /* Questions and changes about topics. See admin.h for the rules. */
 #pragma once
 
+#include "common/base/uuid.h"
 #include "console/client/admin/cluster.h"
 #include "console/client/admin/configs.h"
 

@@ -10,16 +10,13 @@
 #include <fnmatch.h>
 
 #include "common/wire/backup.h"
-#include "common/wire/messages/restore_topic.h"
-#include "common/wire/messages/take_over_topic.h"
 #include "console/base/time_format.h"
-#include "console/client/admin/call.h"
 #include "console/client/admin/configs.h"
-#include "console/client/admin/private_apis.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/backups/backup_groups.h"
 #include "console/features/backups/backup_options.h"
+#include "console/features/backups/client.h"
 #include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
 #include "console/features/backups/restore_cluster.h"
@@ -332,8 +329,7 @@ static void send_restore(struct admin admin, const struct backup_spec *s,
                                          .skip_groups = c->options.skips_groups,
                                          .checkpoint_id = c->checkpoint.checkpoint_id,
                                          .borrow = c->options.borrows,
-                                         .with_defaults = c->options.with_defaults,
-                                         .validate_only = admin.validate_only};
+                                         .with_defaults = c->options.with_defaults};
     const struct catalog_topic *t = row->data;
     struct restore_topic_request_config *next =
         ITEMS_NEW(admin.arena, body.configs, s->configs.count + t->overrides.count);
@@ -344,8 +340,7 @@ static void send_restore(struct admin admin, const struct backup_spec *s,
     FOR_EACH_ITEM(config, t->overrides) {
         *next++ = (struct restore_topic_request_config){config->name, config->value};
     }
-    /* A broker that has only version 0 ignores the options. */
-    ADMIN_CALL(admin, restore_topic, &body, .min_version = 1, .reads_store = true);
+    backups_restore_topic(admin, body);
 }
 
 static admin_request_read_fn read_step;
@@ -362,12 +357,11 @@ static void send_step(struct admin_request *r, struct step *s)
     while (s->to < r->plan->row_count && rows[s->to].joins_previous) {
         s->to++;
     }
-    struct take_over_topic_request take_over = {wire_str(rows[from].detail)};
     admin.timeout_ms = ADMIN_STORE_TIMEOUT_MS;
     if (s->spec->ops == &action_backup_restore) {
         send_restore(admin, s->spec->data, &rows[from]);
     } else {
-        ADMIN_CALL(admin, take_over_topic, &take_over);
+        backups_take_over_topic(admin, rows[from].detail);
     }
 }
 

@@ -7,12 +7,10 @@
  * Failure modes: after a timeout, the change may still take effect. A second fork is harmless, but
  * starts another backup. Both commands are the way out when the store denies a read or a listing,
  * so their previews do not need the catalog. */
-#include "common/wire/messages/claim_prefix.h"
 #include "common/wire/store_lease.h"
-#include "console/client/admin/call.h"
-#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/features/backups/catalog.h"
+#include "console/features/backups/client.h"
 #include "console/features/backups/kinds.h"
 
 struct fork_result {
@@ -93,9 +91,7 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
 
 static void send_claim(struct admin_request *r, UNUSED const struct action *a)
 {
-    struct claim_prefix_request body = {};
-    ADMIN_CALL(admin_request_admin(r, NULL), claim_prefix, &body, .below_version = 1,
-               .reads_store = true);
+    backups_claim_prefix(admin_request_admin(r, NULL), false);
 }
 
 static bool verify_claim(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
@@ -169,9 +165,8 @@ static void read_fork(struct admin_request *r, const struct admin_result *result
 
 static void send_fork(struct admin_request *r, const struct action *a)
 {
-    struct claim_prefix_request body = {.forks = true};
     r->data = a->spec.data;
-    ADMIN_CALL(admin_request_admin(r, read_fork), claim_prefix, &body, .reads_store = true);
+    backups_claim_prefix(admin_request_admin(r, read_fork), true);
 }
 
 static bool verify_fork(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])

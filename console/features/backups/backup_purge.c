@@ -5,15 +5,13 @@
  *
  * Failure modes: a partition without a leader or a working store applies the purge later. The
  * action then fails, and names it. */
-#include "common/wire/messages/purge_backup.h"
 #include "console/base/time_format.h"
-#include "console/client/admin/call.h"
-#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/record_loss.h"
 #include "console/features/backups/backup_options.h"
 #include "console/features/backups/catalog.h"
+#include "console/features/backups/client.h"
 #include "console/features/backups/kinds.h"
 
 struct purge_query {
@@ -74,15 +72,15 @@ static void query_points(struct action_query *q, const struct action_spec *spec,
     }
     struct purge_query *p = q->data = arena_alloc(&q->arena, sizeof *p);
     p->topic_id = arena_strdup(&q->arena, UUID_TEXT(&t->id));
-    struct purge_backup_request body = {t->id, purge_before_ms(spec), true};
     p->catalog = (struct catalog){.arena = &q->arena,
                                   .options.lists_points = !q->action->touched,
                                   .patterns = &p->topic_id,
                                   .pattern_count = 1,
                                   .selects_own_cluster = true,
                                   .request.skips_objects = true};
-    ADMIN_CALL(action_query_admin(q, read_validation, p), purge_backup, &body,
-               .remedy = "Apache Kafka cannot purge backups; upgrade every node");
+    struct admin admin = action_query_admin(q, read_validation, p);
+    admin.validate_only = true;
+    backups_purge(admin, t->id, purge_before_ms(spec));
 }
 
 static const struct catalog_topic *purged_topic(const struct purge_query *p)
@@ -199,10 +197,9 @@ static void read_purge(struct admin_request *r, const struct admin_result *resul
 
 static void send_purge(struct admin_request *r, const struct action *a)
 {
-    struct purge_backup_request body = {r->plan->rows->topic_id, purge_before_ms(&a->spec),
-                                        r->validate_only};
     r->data = a->spec.data;
-    ADMIN_CALL(admin_request_admin(r, read_purge), purge_backup, &body);
+    backups_purge(admin_request_admin(r, read_purge), r->plan->rows->topic_id,
+                  purge_before_ms(&a->spec));
 }
 
 static bool has_applied_purge(const struct action *a, int index)

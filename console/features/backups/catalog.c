@@ -8,7 +8,6 @@
 #include "common/wire/reflection.h"
 #include "common/wire/stored_rows.h"
 #include "console/base/time_format.h"
-#include "console/client/admin/call.h"
 #include "console/core/text/security_syntax.h"
 
 enum { MAX_CATALOG_BYTES = 512 << 20 };
@@ -293,8 +292,7 @@ bool catalog_advance(struct catalog *c, const struct admin_result *result)
     if (!admin_check(result, &c->error)) {
         return false;
     }
-    const struct describe_backup_response *page =
-        admin_call_copy(result->api->response, result->response, c->arena);
+    const struct describe_backup_response *page = admin_copy_response(result, c->arena);
     collect_page(c, page);
     c->request.cursor = page->next_cursor < 0 ? 0 : page->next_cursor;
     if (c->arena->used_bytes > MAX_CATALOG_BYTES) {

@@ -1,10 +1,9 @@
 /* Collects the catalog of a backup from the pages of DescribeBackup. It does no I/O. */
 #pragma once
 
-#include "common/wire/messages/describe_backup.h"
 #include "common/wire/restore.h"
 #include "console/base/text_format.h"
-#include "console/client/admin/admin.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/model.h"
 #include "console/core/text/topic_access.h"
 

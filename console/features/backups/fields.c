@@ -1,6 +1,6 @@
 /* The fields of backups and restores. See rows.h for the notation. */
-#include "common/wire/messages/describe_backup.h"
 #include "console/base/time_format.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/fields/rows.h"
 #include "console/features/backups/facts.h"
 

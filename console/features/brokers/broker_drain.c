@@ -1,5 +1,5 @@
 /* Moves all replicas off a broker. */
-#include "common/wire/messages/list_deleted_topics.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/partitions/partitions.h"

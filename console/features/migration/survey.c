@@ -10,12 +10,8 @@
 
 #include "common/acl/acl.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_policies.h"
-#include "common/wire/messages/describe_restores.h"
-#include "common/wire/messages/describe_self_healing.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
-#include "console/client/admin/call.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/security.h"
 #include "console/client/admin/topics.h"
@@ -187,9 +183,8 @@ static void check_goal(const struct survey *s,
 /* Reports the stored work that the way back would lose. */
 static void check_self_healing(struct survey *s)
 {
-    struct describe_self_healing_request body = {0};
     const struct describe_self_healing_response *response = check_listing(
-        s, ADMIN_CALL(survey_ask(s, "cluster", "self-healing goals"), describe_self_healing, &body),
+        s, admin_describe_self_healing(survey_ask(s, "cluster", "self-healing goals")),
         KAFKA_UNSUPPORTED_VERSION);
     FOR_EACH_ITEM(goal, response->goals) {
         check_goal(s, goal);
@@ -198,9 +193,8 @@ static void check_self_healing(struct survey *s)
 
 static void check_restores(struct survey *s)
 {
-    struct describe_restores_request body = {0};
-    const struct describe_restores_response *response = check_listing(
-        s, ADMIN_CALL(survey_ask(s, "cluster", "restores"), describe_restores, &body), KAFKA_NONE);
+    const struct describe_restores_response *response =
+        check_listing(s, admin_describe_restores(survey_ask(s, "cluster", "restores")), KAFKA_NONE);
     FOR_EACH_ITEM(t, response->topics) {
         bool depends =
             t->state != RESTORE_DONE ||
@@ -254,9 +248,8 @@ static void check_held_topics(struct survey *s)
 
 static void check_policies(struct survey *s)
 {
-    struct describe_policies_request body = {0};
     const struct describe_policies_response *response =
-        check_listing(s, ADMIN_CALL(survey_ask(s, "cluster", "policies"), describe_policies, &body),
+        check_listing(s, admin_describe_policies(survey_ask(s, "cluster", "policies")),
                       KAFKA_UNSUPPORTED_VERSION);
     if (response->rules.count > 0) {
         migration_report_add(

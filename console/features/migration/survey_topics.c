@@ -1,12 +1,10 @@
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/fetch.h"
-#include "console/client/admin/call.h"
 #include "console/client/admin/partitions.h"
 #include "console/client/admin/topics.h"
 #include "console/features/migration/rules.h"
 #include "console/features/migration/survey_internal.h"
 
-enum { CONFIGS_PER_REQUEST = 200, MAGIC_POSITION = 16, FIRST_FETCH_BY_ID = 13 };
+enum { CONFIGS_PER_REQUEST = 200, MAGIC_POSITION = 16 };
 
 static void check_configs(struct survey s, const char *const names[], int count)
 {
@@ -42,26 +40,13 @@ static void check_first_batch(struct survey s, int32_t leader, const struct admi
 {
     LOCAL_ARENA(scratch);
     s.admin.arena = &scratch;
-    struct fetch_request_partition partition;
-    wire_struct_defaults(&wire_struct_fetch_request_partition, &partition);
-    partition.partition = start->partition;
-    partition.fetch_offset = start->offset;
-    partition.partition_max_bytes = 1; /* The first batch is returned whatever its size. */
-    struct fetch_request_topic topic = {.topic = wire_str(start->name),
-                                        .partitions = {.items = &partition, .count = 1}};
-    WIRE_MESSAGE(fetch_request, body);
-    body.topics.items = &topic;
-    body.topics.count = 1;
-    const struct admin_result *result =
-        ADMIN_CALL(survey_ask(&s, s.object, s.subject), fetch, &body,
-                   .node = cluster_broker(leader), .below_version = FIRST_FETCH_BY_ID);
-    const struct fetch_response *response = result->response;
-    /* A throttled fetch returns no topics. */
-    if (survey_check(&s, result) &&
-        survey_check_code(&s, response->responses.count > 0 ? KAFKA_NONE
-                                                            : KAFKA_THROTTLING_QUOTA_EXCEEDED)) {
-        FOR_EACH_ITEM(p, response->responses.items[0].partitions) {
-            if (survey_check_code(&s, p->error_code) && p->records.size > MAGIC_POSITION &&
+    auto logs = admin_read_batch(
+        survey_ask(&s, s.object, s.subject), leader,
+        (struct admin_partition){start->name, start->partition, .offset = start->offset});
+    if (survey_check(&s, &logs->result) &&
+        survey_check_code(&s, logs->count > 0 ? KAFKA_NONE : KAFKA_THROTTLING_QUOTA_EXCEEDED)) {
+        FOR_EACH_ITEM(p, *logs) {
+            if (survey_check_code(&s, p->code) && p->records.size > MAGIC_POSITION &&
                 p->records.data[MAGIC_POSITION] < 2) {
                 migration_report_add(
                     s.report, MIGRATION_BLOCKER, s.object,

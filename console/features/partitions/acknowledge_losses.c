@@ -1,9 +1,8 @@
 /* Ends the brokers' reports of lost records. The preview lists the reports, and each request names
  * the last of them, so that it covers no later loss. */
 
-#include "common/wire/messages/acknowledge_losses.h"
 #include "console/base/time_format.h"
-#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/poller/responses/history.h"
 #include "console/core/text/timeline_text.h"
@@ -63,8 +62,7 @@ static void query(struct action_query *q, UNUSED const struct action_spec *spec,
             r->broker = b->id;
             struct describe_history_request body = {
                 .max_events = MAX_LISTED, .object_name = wire_str(""), .only_unacknowledged = true};
-            ADMIN_CALL(action_query_admin(q, read_report, r), describe_history, &body,
-                       .node = cluster_broker(b->id));
+            admin_describe_history(action_query_admin(q, read_report, r), b->id, body);
         }
     }
 }
@@ -130,8 +128,8 @@ static void send_requests(struct admin_request *r, UNUSED const struct action *a
 {
     for (int i = r->batch.from; i < r->batch.to; i++) {
         const struct report *report = r->plan->rows[i].data;
-        ADMIN_CALL(admin_request_admin(r, NULL), acknowledge_losses, &report->acknowledgement,
-                   .node = cluster_broker(report->broker));
+        admin_acknowledge_losses(admin_request_admin(r, NULL), report->broker,
+                                 report->acknowledgement);
     }
 }
 

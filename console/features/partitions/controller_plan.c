@@ -1,7 +1,6 @@
 #include "console/features/partitions/controller_plan.h"
 
 #include "common/wire/kafka_error.h"
-#include "console/client/admin/call.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/healing.h"
 
@@ -27,7 +26,7 @@ static void read_response(struct action_query *q, const struct admin_result *res
     if (code == KAFKA_INVALID_REQUEST || code == KAFKA_INVALID_REPLICATION_FACTOR) {
         out->refusal = wire_str_dup(arena, response->error_message);
     } else if (code == KAFKA_NONE && response->preview.state == HEALING_PREVIEW_READY) {
-        response = admin_call_copy(result->api->response, response, arena);
+        response = admin_copy_response(result, arena);
         out->preview = &response->preview;
     }
 }

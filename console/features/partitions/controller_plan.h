@@ -2,7 +2,7 @@
  * An action asks once, before its preview. */
 #pragma once
 
-#include "common/wire/messages/alter_self_healing.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/prediction/planning.h"
 

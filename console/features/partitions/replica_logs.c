@@ -8,12 +8,9 @@
 #include "console/features/partitions/replica_logs.h"
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/fetch.h"
-#include "console/client/admin/call.h"
 #include "console/client/admin/partitions.h"
 
-enum { DEBUGGING_REPLICA_ID = -2, PARTITIONS_PER_REQUEST = 500 };
-enum { FETCH_VERSION = 12 }; /* The only one with both topic names and last_fetched_epoch. */
+enum { PARTITIONS_PER_REQUEST = 500 };
 
 /* The partitions about which one sequence of requests asks one broker. */
 struct reader {
@@ -48,14 +45,14 @@ static int32_t tested_epoch(const struct replica_log *log)
     return log->search_from + (log->search_to - log->search_from) / 2;
 }
 
-static void narrow_search(struct replica_log *log, const struct fetch_response_partition *part)
+static void narrow_search(struct replica_log *log, const struct admin_log *part)
 {
     int32_t epoch = tested_epoch(log);
-    int64_t epoch_end = part->diverging_epoch.end_offset;
+    int64_t epoch_end = part->epoch_end_offset;
     log->high_watermark = MAX(log->high_watermark, part->high_watermark);
-    if (part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) { /* The log has only older epochs. */
+    if (part->code == KAFKA_OFFSET_OUT_OF_RANGE) { /* The log has only older epochs. */
         log->search_to = epoch - 1;
-    } else if (part->error_code != KAFKA_NONE || part->log_start_offset >= log->end_offset) {
+    } else if (part->code != KAFKA_NONE || part->start_offset >= log->end_offset) {
         log->search_to = log->last_epoch = -1;
     } else if (epoch_end >= 0 && epoch_end < log->end_offset) {
         log->last_epoch_offset = epoch_end;
@@ -70,15 +67,12 @@ static void request_epochs(struct action_query *q, struct reader *r);
 
 static void read_epochs(struct action_query *q, const struct admin_result *result, void *reader)
 {
-    const struct fetch_response *response = result->response;
     bool has_advanced = false;
-    FOR_EACH_ITEM(t, response->responses) {
-        FOR_EACH_ITEM(part, t->partitions) {
-            struct replica_log *log = find_log(reader, t->topic.data, part->partition_index);
-            if (is_searching(log)) {
-                narrow_search(log, part);
-                has_advanced = true;
-            }
+    FOR_EACH_ITEM(part, *(const struct admin_logs *)result) {
+        struct replica_log *log = find_log(reader, part->topic, part->partition);
+        if (is_searching(log)) {
+            narrow_search(log, part);
+            has_advanced = true;
         }
     }
     if (has_advanced) {
@@ -91,23 +85,17 @@ static void read_epochs(struct action_query *q, const struct admin_result *resul
 
 static void request_epochs(struct action_query *q, struct reader *r)
 {
-    WIRE_MESSAGE(fetch_request, body);
-    body.replica_id = DEBUGGING_REPLICA_ID;
+    struct admin_partitions partitions = {0};
     for (int i = 0; i < r->count; i++) {
         const struct partition_logs *p = r->partitions[i];
         const struct replica_log *log = replica_logs_find(p, r->broker);
         if (is_searching(log)) {
-            auto t = ADMIN_TOPIC(&q->arena, body.topics, topic, p->topic);
-            struct fetch_request_partition *next = PUSH_ITEM(&q->arena, t->partitions);
-            wire_struct_defaults(&wire_struct_fetch_request_partition, next);
-            next->partition = p->partition;
-            next->fetch_offset = log->end_offset;
-            next->last_fetched_epoch = tested_epoch(log);
+            ADMIN_ADD_PARTITION(&q->arena, partitions, p->topic, p->partition,
+                                .offset = log->end_offset, .epoch = tested_epoch(log));
         }
     }
-    if (body.topics.count > 0) {
-        ADMIN_CALL(action_query_admin(q, read_epochs, r), fetch, &body,
-                   .node = cluster_broker(r->broker), .below_version = FETCH_VERSION + 1);
+    if (partitions.count > 0) {
+        admin_compare_epochs(action_query_admin(q, read_epochs, r), r->broker, partitions);
     }
 }
 

@@ -3,8 +3,7 @@
  * that replica. The action is done when no live replica reports the range. */
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/skip_damage.h"
-#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/snapshot/freshness.h"
@@ -268,8 +267,7 @@ static void send_request(struct admin_request *r, const struct action *a)
                                        .next_offset = range->next_offset,
                                        .accept_unavailable_source =
                                            range->state == DAMAGE_SOURCE_UNAVAILABLE};
-    ADMIN_CALL(admin_request_admin(r, NULL), skip_damage, &body,
-               .node = cluster_broker(range->broker));
+    admin_skip_damage(admin_request_admin(r, NULL), range->broker, body);
 }
 
 /* Lists the brokers that still report damage in the skipped range, and returns true if any does. */

@@ -9,7 +9,6 @@
 #include "common/base/guides.h"
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_delegation_token.h"
 #include "common/wire/statistics.h"
 #include "console/base/advice.h"
 #include "console/base/clock.h"
@@ -174,25 +173,23 @@ static bool set_password(struct rotation *r, enum sasl_mechanism mechanism)
     return code == KAFKA_NONE;
 }
 
-static bool is_super_user(struct wire_str name)
+static bool is_super_user(const char *name)
 {
-    return wire_str_is(name, LAYOUT_ADMIN_USER) || wire_str_is(name, LAYOUT_NODE_USER);
+    return str_equal(name, LAYOUT_ADMIN_USER) || str_equal(name, LAYOUT_NODE_USER);
 }
 
 static bool warn_of_tokens(struct rotation *r)
 {
-    const struct admin_result *result = admin_describe_tokens(r->admin, false);
-    const struct describe_delegation_token_response *response = result->response;
-    if (result->error != ERR_NONE) {
+    const struct admin_tokens *tokens = admin_describe_tokens(r->admin, false);
+    if (tokens->result.error != ERR_NONE) {
         SET_PROBLEM(r, "cannot list the delegation tokens (%s): repeat the command",
-                    result->message);
-    } else if (ARRAY_ANY(token, response->tokens.items, MAX(response->tokens.count, 0),
-                         is_super_user(token->principal_name) ||
-                             is_super_user(token->token_requester_principal_name))) {
+                    tokens->result.message);
+    } else if (ARRAY_ANY(token, tokens->items, tokens->count,
+                         is_super_user(token->owner) || is_super_user(token->requester))) {
         bytes_printf(&r->dir->warnings, "a super user owns or has created delegation tokens, which "
                                         "a rotation does not end: review `barnabas token list`\n");
     }
-    return result->error == ERR_NONE;
+    return tokens->result.error == ERR_NONE;
 }
 
 static bool warn_of_jaas_settings(struct rotation *r, int32_t broker)

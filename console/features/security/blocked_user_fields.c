@@ -1,7 +1,7 @@
 /* The fields of the list of blocked users. See rows.h for the notation. */
 #include "console/features/security/blocked_user_fields.h"
 
-#include "common/wire/messages/list_blocked_principals.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/fields/rows.h"
 
 /* clang-format off */

@@ -36,13 +36,6 @@ struct model_token tokens_read(struct arena *arena,
     return token;
 }
 
-const struct describe_delegation_token_response_token *
-tokens_find(const struct describe_delegation_token_response *response, const char *id)
-{
-    return ARRAY_FIND(token, response->tokens.items, response->tokens.count,
-                      wire_str_is(token->token_id, id));
-}
-
 const char *tokens_explain_error(enum kafka_error code)
 {
     switch (code) {

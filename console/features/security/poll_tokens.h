@@ -13,9 +13,6 @@ int64_t tokens_bounded_time(int64_t at_ms);
 /* Copies a listed token into `arena`, without its HMAC. */
 struct model_token tokens_read(struct arena *arena,
                                const struct describe_delegation_token_response_token *from);
-/* Returns the listed token with this id, or NULL. */
-const struct describe_delegation_token_response_token *
-tokens_find(const struct describe_delegation_token_response *response, const char *id);
 /* Returns a static sentence with the cause and the remedy of a token API's error, or NULL. */
 const char *tokens_explain_error(enum kafka_error code);
 /* Says why a listing that had the error `code`, or none, does not contain the token `id`. */

@@ -1,6 +1,5 @@
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_delegation_token.h"
 #include "console/base/json_strings.h"
 #include "console/client/admin/security.h"
 #include "console/core/app/options.h"
@@ -15,15 +14,14 @@ static void read_password(const struct options *o, const char *id, struct bytes 
                           struct err_text *why)
 {
     LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
-    const struct admin_result *result = admin_describe_tokens(admin, false);
-    const struct describe_delegation_token_response_token *token =
-        tokens_find(result->response, id);
-    if (result->error != ERR_NONE) {
-        err_set(why, "%s", result->message);
+    const struct admin_tokens *tokens = admin_describe_tokens(admin, false);
+    const struct admin_listed_token *token = admin_find_token(tokens, id);
+    if (tokens->result.error != ERR_NONE) {
+        err_set(why, "%s", tokens->result.message);
     } else if (token != NULL && token->hmac.size > 0 && token->hmac.size <= SCRAM_SALT_BYTES) {
         scram_append_base64(password, token->hmac.data, (size_t)token->hmac.size);
     } else {
-        tokens_describe_absence(result->code, id, why);
+        tokens_describe_absence(tokens->result.code, id, why);
     }
 }
 

@@ -1,7 +1,6 @@
 #include "console/features/security/token_lookup.h"
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/describe_delegation_token.h"
 #include "console/base/config_value.h"
 #include "console/base/time_format.h"
 #include "console/base/units.h"
@@ -29,17 +28,15 @@ enum err token_lookup_parse_duration(const char *word, int64_t *out_ms, struct e
 
 static void read_listing(struct action_query *q, const struct admin_result *result, void *item)
 {
-    const struct describe_delegation_token_response *response = result->response;
     struct token_lookup *lookup = item;
-    if (response->error_code != KAFKA_NONE) {
-        tokens_describe_absence(response->error_code, "", &q->error);
+    if (result->code != KAFKA_NONE) {
+        tokens_describe_absence(result->code, "", &q->error);
         return;
     }
-    const struct describe_delegation_token_response_token *found =
-        lookup->id != NULL ? tokens_find(response, lookup->id) : NULL;
+    auto found = admin_find_token((const struct admin_tokens *)result, lookup->id);
     if (found != NULL) {
         lookup->is_found = true;
-        lookup->token = tokens_read(&q->arena, found);
+        lookup->token = tokens_read(&q->arena, found->response);
         lookup->hmac = found->hmac;
     }
 }

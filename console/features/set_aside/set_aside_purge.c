@@ -5,8 +5,7 @@
  * Failure modes: a broker whose items are unknown is left out, so the result is partial. The action
  * stops if a broker refuses an item, stops answering, or makes no progress. */
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/purge_set_aside.h"
-#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/undo.h"
@@ -164,8 +163,7 @@ static void send_purge(struct admin_request *r, UNUSED const struct action *a)
         ASSERT(item->broker == first->broker);
         *PUSH_ITEM(&r->arena, body.items) = item->named;
     }
-    ADMIN_CALL(admin_request_admin(r, read_purge), purge_set_aside, &body,
-               .node = cluster_broker(first->broker));
+    admin_purge_set_aside(admin_request_admin(r, read_purge), first->broker, body);
 }
 
 static bool is_erased(const struct model *m, const struct purged_item *purged)

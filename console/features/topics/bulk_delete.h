@@ -1,7 +1,7 @@
 /* The kinds to which `topic delete` and `group delete` resolve if their spec has marks. */
 #pragma once
 
-#include "common/wire/messages/list_deleted_topics.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 
 extern const struct action_ops bulk_delete_topics;

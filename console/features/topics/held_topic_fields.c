@@ -1,7 +1,7 @@
 /* The fields of the list of deleted topics. See rows.h for the notation. */
 #include "console/features/topics/held_topic_fields.h"
 
-#include "common/wire/messages/list_deleted_topics.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/fields/rows.h"
 
 /* clang-format off */

@@ -1,8 +1,6 @@
 #include "console/features/topics/held_topics.h"
 
-#include "common/wire/messages/alter_deleted_topic.h"
 #include "console/base/time_format.h"
-#include "console/client/admin/call.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/term/column.h"
@@ -113,14 +111,12 @@ static void send_next(struct admin_request *r, const struct admin_result *previo
     }
     if (r->result_count < r->plan->row_count) {
         body->topic_id = r->plan->rows[r->result_count].topic_id;
-        /* A broker that has only version 0 ignores the options. */
-        ADMIN_CALL(admin_request_admin(r, send_next), alter_deleted_topic, body, .min_version = 1);
+        admin_alter_deleted_topic(admin_request_admin(r, send_next), *body);
     }
 }
 
 void held_topics_send(struct admin_request *r, struct alter_deleted_topic_request request)
 {
-    request.validate_only = r->validate_only;
     r->data = arena_dup(&r->arena, &request, sizeof request);
     send_next(r, NULL);
 }

@@ -1,7 +1,7 @@
 /* What the actions on deleted topics share with those that remove a broker. */
 #pragma once
 
-#include "common/wire/messages/alter_deleted_topic.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/text/shared_options.h"
 

@@ -5,8 +5,6 @@
  * Failure modes: any error fails the query, because the unread stray may be the best one. */
 #include "console/features/topics/stray_survey.h"
 
-#include "console/client/admin/call.h"
-
 #include <fnmatch.h>
 
 static enum stray_role role_of(const char *name)
@@ -161,8 +159,8 @@ static bool inspect_next(struct action_query *q, struct stray_broker *broker)
             s->request.topic_id = copy->is.topic_id;
             s->request.partition = copy->is.partition;
             copy->is_due = false;
-            ADMIN_CALL(action_query_admin(q, read_inspection, broker), inspect_stray, &s->request,
-                       .node = cluster_broker(broker->id));
+            admin_inspect_stray(action_query_admin(q, read_inspection, broker), broker->id,
+                                s->request);
             return true;
         }
     }
@@ -233,16 +231,14 @@ void stray_survey_query(struct action_query *q, UNUSED const struct action_spec 
                         const struct model *m)
 {
     struct stray_survey *s = q->data = arena_alloc(&q->arena, sizeof *s);
-    struct list_adoptable_request body = {};
     /* The metadata alone shows whether an adoption has worked. */
     ITEMS_NEW(&q->arena, s->brokers, q->action->sent_count == 0 ? m->broker_count : 0);
     for (int i = 0; i < s->brokers.count; i++) {
         s->brokers.items[i].id = m->brokers[i].id;
         if (m->brokers[i].alive) {
             s->busy_brokers++;
-            ADMIN_CALL(action_query_admin(q, read_listing, &s->brokers.items[i]), list_adoptable,
-                       &body, .node = cluster_broker(m->brokers[i].id),
-                       .remedy = "Apache Kafka cannot adopt topics; upgrade that broker");
+            admin_list_adoptable(action_query_admin(q, read_listing, &s->brokers.items[i]),
+                                 m->brokers[i].id);
         }
     }
 }

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "common/wire/adoption.h"
-#include "common/wire/messages/list_adoptable.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action.h"
 #include "console/core/engine/action_query.h"
 #include "console/core/text/parameter.h"

@@ -8,8 +8,7 @@
 #include <fnmatch.h>
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/adopt_topic.h"
-#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/features/topics/held_topics.h"
 #include "console/features/topics/kinds.h"
@@ -333,10 +332,8 @@ static void send_next(struct admin_request *r, const struct admin_result *previo
         admin_request_add_row_result(r, row, previous->code, previous->message);
     }
     if (r->result_count < plan->row_count) {
-        struct adopt_topic_request body =
-            *(const struct adopt_topic_request *)plan->rows[r->result_count].data;
-        body.validate_only = r->validate_only;
-        ADMIN_CALL(admin_request_admin(r, send_next), adopt_topic, &body);
+        const struct adopt_topic_request *body = plan->rows[r->result_count].data;
+        admin_adopt_topic(admin_request_admin(r, send_next), *body);
     }
 }
 

@@ -1,6 +1,5 @@
 /* `topic purge`. It ends when every broker has confirmed the erasure. */
-#include "common/wire/messages/alter_deleted_topic.h"
-#include "common/wire/messages/list_deleted_topics.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/consequences.h"
 #include "console/features/topics/held_topics.h"

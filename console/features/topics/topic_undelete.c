@@ -2,8 +2,7 @@
  * will get. */
 #include <fnmatch.h>
 
-#include "common/wire/messages/alter_deleted_topic.h"
-#include "common/wire/messages/list_deleted_topics.h"
+#include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"

@@ -5,6 +5,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
+#include "common/acl/acl.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/poll_priorities.h"
 #include "console/core/model/derive.h"

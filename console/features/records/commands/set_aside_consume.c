@@ -7,9 +7,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "common/wire/messages/read_set_aside.h"
 #include "console/base/clock.h"
-#include "console/client/admin/call.h"
+#include "console/client/admin/private_apis.h"
 #include "console/client/admin_client.h"
 #include "console/core/poller/session.h"
 #include "console/features/records/commands/record_options.h"
@@ -56,8 +55,7 @@ static bool read_page(struct item_consumer *c, struct item_cursor *at)
     struct admin admin = c->admin;
     admin.arena = &at->arena;
     arena_free(admin.arena);
-    const struct admin_result *result =
-        ADMIN_CALL(admin, read_set_aside, &at->request, .node = cluster_broker(c->item->broker));
+    const struct admin_result *result = admin_read_set_aside(admin, c->item->broker, at->request);
     const struct read_set_aside_response *page = result->response;
     at->batches = (struct wire_records){page->batches.data, page->batches.size, NULL};
     if (admin_failed(result)) {
