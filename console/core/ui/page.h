@@ -36,7 +36,7 @@ struct subtab {
 
 enum { PAGE_MAX_TABS = 16 };
 
-/* Returns the tab at this index, or NULL after the last. The console starts on the first. */
+/* Returns the tab at this index, or NULL after the last. */
 const struct tab *page_tab_at(int index);
 /* A subtab.is_available for a view that needs more than Kafka's APIs. */
 bool page_has_barnabas(const struct view *v);

@@ -3,7 +3,6 @@
 
 #include "common/base/uninitialized.h"
 #include "console/core/text/causes.h"
-#include "console/core/ui/page.h"
 #include "console/core/ui/ui_internal.h"
 
 void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap, int interval_ms)
@@ -13,7 +12,7 @@ void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap
     ui->bootstrap = bootstrap;
     ui->interval_ms = interval_ms;
     ui->context_style = STYLE_BANNER;
-    ui->stack[0] = view_new(&VIEW_TARGET(page_tab_at(0)->view));
+    ui->stack[0] = view_new(&VIEW_TARGET(view_all()[0]));
     ui->screens[0] = ui->stack[0];
     ui->stack[0]->is_on_screen = true;
     ui->depth = 1;

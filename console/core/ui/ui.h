@@ -145,7 +145,7 @@ struct ui {
     struct terminal_job *job; /* One that it should run and then free, or NULL. */
 };
 
-/* Initializes the UI with the first tab open. The arguments must outlive the UI. */
+/* Initializes the UI with the first view open. The arguments must outlive the UI. */
 void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap, int interval_ms);
 void ui_free(struct ui *ui);
 /* Returns the UI's data of this type, which starts zeroed. */

@@ -44,7 +44,6 @@ static void header_line(const struct view *v, struct view_head *h)
 
 const struct view_ops view_contexts = {
     .name = "contexts",
-    .position = 260,
     .rows = &object_context,
     .source = SOURCE_CONTEXTS,
     VIEW_COLUMNS(columns),

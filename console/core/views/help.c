@@ -237,7 +237,6 @@ static void load(struct view *v)
 
 const struct view_ops view_help = {
     .name = "help",
-    .position = 450,
     .pane = pane_full_value,
     .source = SOURCE_GRAMMAR,
     VIEW_COLUMNS(columns),

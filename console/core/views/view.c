@@ -7,7 +7,8 @@
 enum { MAX_VIEWS = 96, MAX_EXTENSIONS = 8 };
 
 static const struct view_ops *views[MAX_VIEWS + 1];
-static const struct view_extension *extensions[MAX_VIEWS][MAX_EXTENSIONS + 1];
+/* Those of each view, and then those that also apply to the core's views. */
+static const struct view_extension *extensions[MAX_VIEWS + 1][MAX_EXTENSIONS + 1];
 
 static void add_view(const struct view_ops *ops, int count)
 {
@@ -35,7 +36,8 @@ static void collect_extensions(int view)
 {
     FEATURES_EACH(screens, screens) {
         for (auto x = screens->extensions; x != nullptr && *x != nullptr; x++) {
-            if ((*x)->view == nullptr || str_equal((*x)->view, views[view]->name)) {
+            if ((*x)->view == nullptr ||
+                (views[view] != nullptr && str_equal((*x)->view, views[view]->name))) {
                 add_extension(extensions[view], *x);
             }
         }
@@ -48,14 +50,12 @@ const struct view_ops *const *view_all()
         return views;
     }
     int count = 0;
-    add_view(&view_contexts, count++);
-    add_view(&view_help, count++);
     FEATURES_EACH(screens, screens) {
         for (auto ops = screens->views; ops != nullptr && *ops != nullptr; ops++) {
             add_view(*ops, count++);
         }
     }
-    for (int view = 0; view < count; view++) {
+    for (int view = 0; view <= count; view++) {
         collect_extensions(view);
     }
     return views;
@@ -87,7 +87,5 @@ const struct view_ops *view_find_kept(const char *name)
 
 const struct view_extension *const *view_extensions_of(const struct view_ops *ops)
 {
-    int at = find_index(ops->name);
-    ASSERT(views[at] != nullptr);
-    return extensions[at];
+    return extensions[find_index(ops->name)];
 }

@@ -256,9 +256,10 @@ struct view_extension {
 /* A view with at least this many rows has space for borders on all sides of its panels. */
 enum { VIEW_BOXED_ROWS = 32 };
 
-extern const struct view_ops view_contexts, view_help;
+extern const struct view_ops view_contexts, view_help; /* The core's own views. */
 
-/* Returns the views of all features in the order of their positions, followed by NULL. */
+/* Returns the views of all features in the order of their positions, followed by NULL. The
+ * console starts on the first. */
 const struct view_ops *const *view_all();
 #define FOR_EACH_VIEW(each)                                                                        \
     for (const struct view_ops *const *each##_at = view_all(), *each; (each = *each##_at) != NULL; \

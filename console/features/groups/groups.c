@@ -166,9 +166,10 @@ static void print_groups(struct view *v, FILE *to)
 {
     print_view_table(v, to);
     for (size_t i = 0; v->scope.shows_details && i < v->table.shown_count; i++) {
-        const char *name = v->table.rows[v->table.shown[i]].id.name;
-        struct view *group = view_new(&VIEW_TARGET(&view_group, .group = name));
-        fprintf(to, "\ngroup %s\n", TEXT_SAFE(name));
+        struct view_target target;
+        view_open_row(v, &v->table.rows[v->table.shown[i]], &target);
+        struct view *group = view_new(&target);
+        fprintf(to, "\ngroup %s\n", TEXT_SAFE(target.group));
         view_show(group, v->model);
         print_view_table(group, to);
         view_free(group);

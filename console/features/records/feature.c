@@ -10,6 +10,7 @@
 #include "console/features/records/screens.h"
 #include "console/features/records/screens/messages.h"
 #include "console/features/records/screens/record_commands.h"
+#include "console/features/records/screens/record_editor.h"
 #include "console/features/records/screens/record_session.h"
 
 static const struct command commands[] = {
@@ -61,7 +62,7 @@ static const struct command commands[] = {
     {"republish", "[TOPIC[-PARTITION]]", "preview and produce a copy of the selected record",
      .prompt = record_commands_republish, .access = COMMAND_WRITES},
     {"confirm", "CLUSTER", "produce the previewed record to a protected cluster",
-     .prompt = record_commands_confirm},
+     .prompt = record_keys_confirm},
     {"from", "FROM", "show messages starting at this offset or time",
      .prompt = record_commands_seek},
     {"columns", "[COLUMN]...",
@@ -120,7 +121,7 @@ static const struct row_action menu[] = {
     {KINDS(&object_record), "republish", "republish {id} ", .format = format_republish,
      .find_obstacle = record_commands_find_obstacle, .position = 140},
     {KINDS(&object_record), "edit as a new record", .input = INPUT_EDIT,
-     .find_obstacle = record_commands_find_obstacle, .run = record_commands_edit_copy},
+     .find_obstacle = record_commands_find_obstacle, .run = record_editor_edit_copy},
     {KINDS(&object_record), "skip it for the group", "group skip {id}", INPUT_DELETE,
      .format = format_skip_record, .find_obstacle = require_waiting_group, .hint = "skip"},
     {KINDS(&object_record), "show the record's schemas", "open --schema",
@@ -138,7 +139,7 @@ static const struct row_action menu[] = {
      .input = INPUT_TAIL},
     {KINDS(&object_record_list), "tail the whole topic", "topic tail {name}", .input = INPUT_TAIL},
     {KINDS(&object_topic, &object_partition, &object_record_list), "produce a record",
-     "produce {id} ", .input = INPUT_PRODUCE, .run = record_commands_edit_new},
+     "produce {id} ", .input = INPUT_PRODUCE, .run = record_editor_edit_new},
     {KINDS(&object_topic, &object_partition, &object_record_list), "search the records",
      .line = "search "},
     {.label = nullptr},

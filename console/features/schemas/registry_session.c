@@ -1,14 +1,9 @@
 #include "console/features/schemas/registry_session.h"
 
-#include <unistd.h>
-
 #include "common/base/hash.h"
 #include "common/base/list.h"
 #include "console/core/app/interactive/screen_tasks.h"
-#include "console/core/app/output/csv_output.h"
-#include "console/core/app/output/json_output.h"
 #include "console/core/app/output/list_options.h"
-#include "console/core/app/output/listing.h"
 #include "console/core/poller/session.h"
 #include "console/core/views/command_target.h"
 #include "console/features/schemas/registry_api.h"
@@ -279,40 +274,6 @@ const struct screen_task registry_session_task = {sizeof(struct registry_session
                                                   .update = update_task, .is_idle = is_idle,
                                                   .stop = stop_task};
 
-void registry_session_print(struct view *v, enum output_format format, FILE *to)
-{
-    struct gaps gaps = {0};
-    const struct registry_reader *reader = v->state;
-    struct table *t = &v->table;
-    bool is_list = v->ops->rows != NULL;
-    bool is_partial =
-        reader->is_pending ||
-        (is_list && ARRAY_ANY(i, t->shown, t->shown_count,
-                              ((const struct registry_version *)t->rows[*i].item)->type == NULL));
-    const char *error = reader->error.text;
-    gaps.counts[GAP_INCOMPLETE] = error[0] != '\0' || is_partial;
-    text_sanitize(error[0] != '\0' ? error : "some rows have not been read",
-                  gaps.texts[GAP_INCOMPLETE]);
-    if (format == FORMAT_CSV) {
-        csv_print(v, &gaps, to);
-    } else if (format == FORMAT_JSON) {
-        json_print_listing(json_of_view(v), v->table.fields, &gaps, to);
-    } else if (format == FORMAT_RAW && t->row_count > 0 && !isatty(fileno(to))) {
-        fputs(((const struct registry_version *)t->rows->item)->schema, to);
-    } else if (is_list && (t->row_count > 0 || error[0] == '\0')) {
-        table_print(t, to);
-    } else {
-        if (v->table.fields != &registry_version_fields && v->summary != NULL) {
-            fprintf(to, "%s\n", TEXT_SAFE(v->summary));
-        }
-        FOR_EACH(row, t->rows, t->row_count) {
-            if (row->owner != NULL) {
-                fprintf(to, "%s\n", (const char *)row->owner);
-            }
-        }
-    }
-}
-
 int registry_session_run(const struct options *o)
 {
     struct command_target target;
@@ -332,7 +293,7 @@ int registry_session_run(const struct options *o)
     } while (s->reader.is_pending);
     bool is_valid = list_options_apply(o, &v->table);
     if (is_valid) {
-        registry_session_print(v, o->format, stdout);
+        subjects_print(v, o->format, stdout);
     }
     const struct registry_check *check =
         v->table.fields == &registry_check_fields ? v->extra : NULL;

@@ -6,8 +6,6 @@
 /* Lends each view a struct registry_reader as its `state`. */
 extern const struct screen_task registry_session_task;
 
-/* Prints a loaded view of the registry. */
-void registry_session_print(struct view *v, enum output_format format, FILE *to);
 /* Prints the command's view. No broker is needed. Returns 0, 1 for an incompatible schema, 2 for
  * invalid arguments, or 3 if the output is incomplete. */
 int registry_session_run(const struct options *o);

@@ -1,12 +1,15 @@
 /* The views of a schema registry: a list of subjects or of one subject's versions, and lines of
  * text, which are a version's schema, a diff or the verdict on a file. */
+#include <unistd.h>
+
 #include "console/base/json_strings.h"
+#include "console/core/app/output/csv_output.h"
+#include "console/core/app/output/json_output.h"
 #include "console/core/app/output/listing.h"
 #include "console/core/term/column.h"
 #include "console/core/views/view.h"
 #include "console/features/records/records.h"
 #include "console/features/schemas/registry_api.h"
-#include "console/features/schemas/registry_session.h"
 #include "console/features/schemas/screens.h"
 
 enum { MAX_LINES = 50000, MAX_EDITS = 2000, CONTEXT_LINES = 3, LINE_CELLS = 76 };
@@ -324,10 +327,44 @@ static const char *explain_empty(const struct view *v)
                                       : NULL;
 }
 
+void subjects_print(struct view *v, enum output_format format, FILE *to)
+{
+    struct gaps gaps = {0};
+    const struct registry_reader *reader = v->state;
+    struct table *t = &v->table;
+    bool is_list = v->ops->rows != NULL;
+    bool is_partial =
+        reader->is_pending ||
+        (is_list && ARRAY_ANY(i, t->shown, t->shown_count,
+                              ((const struct registry_version *)t->rows[*i].item)->type == NULL));
+    const char *error = reader->error.text;
+    gaps.counts[GAP_INCOMPLETE] = error[0] != '\0' || is_partial;
+    text_sanitize(error[0] != '\0' ? error : "some rows have not been read",
+                  gaps.texts[GAP_INCOMPLETE]);
+    if (format == FORMAT_CSV) {
+        csv_print(v, &gaps, to);
+    } else if (format == FORMAT_JSON) {
+        json_print_listing(json_of_view(v), v->table.fields, &gaps, to);
+    } else if (format == FORMAT_RAW && t->row_count > 0 && !isatty(fileno(to))) {
+        fputs(((const struct registry_version *)t->rows->item)->schema, to);
+    } else if (is_list && (t->row_count > 0 || error[0] == '\0')) {
+        table_print(t, to);
+    } else {
+        if (v->table.fields != &registry_version_fields && v->summary != NULL) {
+            fprintf(to, "%s\n", TEXT_SAFE(v->summary));
+        }
+        FOR_EACH(row, t->rows, t->row_count) {
+            if (row->owner != NULL) {
+                fprintf(to, "%s\n", (const char *)row->owner);
+            }
+        }
+    }
+}
+
 static const char *export(struct view *v, enum output_format format, FILE *to)
 {
     if (reader_of(v) != NULL) {
-        registry_session_print(v, format, to);
+        subjects_print(v, format, to);
     } else {
         table_print(&v->table, to);
     }

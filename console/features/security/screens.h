@@ -22,8 +22,3 @@ int security_exit_status(const struct view *v);
  * false and sets `text` if it is invalid. */
 bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
                            struct err_text *text);
-/* Returns the explanation that a loaded view shows, or NULL if it is a list. */
-const struct acl_explanation *security_view_explanation(const struct view *v);
-
-/* Draws the panels about the selected row. */
-view_pane security_pane;

@@ -26,3 +26,17 @@ void keys(const char *text);
 /* Compares the screen with golden/NAME-SIZE.txt and increments `mismatches` if they differ. Wide
  * screens and ASCII screens are compared in tests/console instead. */
 void check(const char *name);
+
+/* Like FOR_EACH_VIEW, and includes the core's own views. */
+#define FOR_EACH_SCREEN(each)                                                                      \
+    for (const struct view_ops *each = view_all()[0]; each != NULL; each = screen_after(each))
+
+static inline const struct view_ops *screen_after(const struct view_ops *ops)
+{
+    for (const struct view_ops *const *at = view_all(); *at != NULL; at++) {
+        if (*at == ops) {
+            return at[1] != NULL ? at[1] : &view_contexts;
+        }
+    }
+    return ops == &view_contexts ? &view_help : NULL;
+}

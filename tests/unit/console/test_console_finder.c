@@ -272,7 +272,7 @@ static void test_every_link_leads_to_one_view(UNUSED void **state)
 
 static void test_every_view_before_the_first_snapshot(UNUSED void **state)
 {
-    FOR_EACH_VIEW(ops) {
+    FOR_EACH_SCREEN(ops) {
         choose_view(ops);
         assert_true(ui_view(&ui)->ops == ops || ui.prompt.open || ui.message[0] != '\0');
         free(dump());
@@ -333,7 +333,7 @@ static void test_every_view_is_reached(UNUSED void **state)
     setenv("XDG_STATE_HOME", directory, 1);
     ui.journal = change_journal_new();
     show_every_kind();
-    FOR_EACH_VIEW(ops) {
+    FOR_EACH_SCREEN(ops) {
         keys(ops == &view_quorum ? ":tokens\n" : ":quorum\n");
         int way = FIND_INDEX(i, ARRAY_LENGTH(ways), str_equal(ways[i].view, ops->name));
         keys(way < 0 ? "" : text_or(ways[way].select, ""));

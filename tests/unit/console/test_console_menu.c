@@ -258,7 +258,7 @@ static bool reach(const struct row_action *a)
     const struct view_target sections[] = {{&view_configs, .section = &section_loggers},
                                            {&view_configs, .section = &section_features},
                                            {&view_limits, .section = &section_policies}};
-    FOR_EACH_VIEW(ops) {
+    FOR_EACH_SCREEN(ops) {
         if (reach_from(a, VIEW_TARGET(ops))) {
             return true;
         }
@@ -298,7 +298,7 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
 static void test_every_entry_works_in_every_state_of_a_list(UNUSED void **state)
 {
     static const char *const preparations[] = {NULL, "/no such row\n", "  "};
-    FOR_EACH_VIEW(ops) {
+    FOR_EACH_SCREEN(ops) {
         for (const struct row_action *a = row_actions_all(); a->label != NULL; a++) {
             FOR_EACH(typed, preparations,
                      applies_to(a, ops->rows) || applies_to(a, ops->object) ? 3 : 0) {

@@ -66,7 +66,7 @@ static void test_the_interface_is_smaller_than_in_0_11(UNUSED void **state)
     assert_in_range(ARRAY_SUM(int, has, has_tab, PAGE_MAX_TABS, *has), has_all_tabs ? 11 : 5,
                     FORMER_TABS - 1);
     int view_count = 0;
-    FOR_EACH_VIEW(ops) {
+    FOR_EACH_SCREEN(ops) {
         view_count++;
     }
     assert_in_range(view_count, 1, MAX_VIEWS);

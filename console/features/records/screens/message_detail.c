@@ -8,7 +8,7 @@
 #include "console/core/views/view.h"
 #include "console/features/records/scan/partitioner.h"
 #include "console/features/records/screens.h"
-#include "console/features/records/screens/record_commands.h"
+#include "console/features/records/screens/record_view.h"
 
 enum { MAX_LINES = 4000, BYTES_PER_LINE = 64 };
 

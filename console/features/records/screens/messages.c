@@ -8,7 +8,7 @@
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
 #include "console/features/records/screens.h"
-#include "console/features/records/screens/record_commands.h"
+#include "console/features/records/screens/record_view.h"
 
 enum { CELL_INPUT_BYTES = 240, METER_CELLS = 20 };
 

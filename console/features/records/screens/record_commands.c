@@ -6,19 +6,6 @@
 #include "console/features/records/screens.h"
 #include "console/features/records/screens/messages.h"
 #include "console/features/records/screens/record_commands.h"
-#include "console/features/records/screens/record_editor.h"
-
-static const struct message *selected_message(const struct view *v)
-{
-    const struct row *row = object_find(v, &object_record).row;
-    return row != NULL ? row->item : record_view_message(v);
-}
-
-/* The records of one list may be from several topics. */
-static const char *topic_of_record(const struct view *v)
-{
-    return text_or(object_find(v, &object_record).name, v->scope.topic);
-}
 
 /* Returns the topic of the view or of its selected row, or NULL after showing a message. */
 static const char *require_topic(struct ui *ui)
@@ -65,13 +52,6 @@ void record_commands_tail(struct ui *ui, const struct command_call *call)
     }
 }
 
-static void restart_scan(struct view *v)
-{
-    record_list_restart(record_view_list(v));
-    v->table.moved = false;
-    view_reload(v);
-}
-
 void record_commands_seek(struct ui *ui, const struct command_call *call)
 {
     struct view *v = ui_view(ui);
@@ -82,7 +62,7 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
         UI_WARN(ui, ":from expects %s", POSITION_USAGE);
     } else {
         query_seek(&record_view_list(v)->query, from);
-        restart_scan(v);
+        record_view_restart_scan(v);
     }
 }
 
@@ -122,7 +102,7 @@ static bool has_value(const struct message *m)
  * row, which is a marker in a transactional topic, and may be a tombstone. */
 static const struct message *find_example(const struct view *v)
 {
-    const struct message *m = selected_message(v);
+    const struct message *m = record_view_selected(v);
     for (size_t i = record_view_list(v)->count; i > 0 && !has_value(m); i--) {
         m = record_view_list(v)->items[i - 1].message;
     }
@@ -216,25 +196,9 @@ void record_commands_search(struct ui *ui, const struct command_call *call)
     open_list(ui, list);
 }
 
-static bool may_produce(struct ui *ui)
-{
-    /* The cluster's id may show that the cluster is protected or read-only. */
-    bool is_identified = ui->model != NULL && ui->model->cluster_id != NULL;
-    const char *why = ui->read_only          ? "this console is read-only"
-                      : !is_identified       ? "no broker has responded yet"
-                      : ui->recorded != NULL ? "the screen shows a recording"
-                      : record_view_ui(ui)->outgoing != NULL
-                          ? "the previous record is still being sent"
-                          : NULL;
-    if (why != NULL) {
-        UI_WARN(ui, "cannot produce: %s", why);
-    }
-    return why == NULL;
-}
-
 void record_commands_preview(struct ui *ui, const char *topic, const struct message *m)
 {
-    if (may_produce(ui)) {
+    if (record_view_may_produce(ui)) {
         view_stack_push(ui, &VIEW_TARGET(&view_draft, .topic = topic, .partition = m->partition,
                                          .arguments = m));
     }
@@ -269,7 +233,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
 
 static const struct message *require_record(struct ui *ui)
 {
-    const struct message *m = selected_message(ui_view(ui));
+    const struct message *m = record_view_selected(ui_view(ui));
     if (m == NULL || m->is_marker || record_view_is_draft(ui_view(ui))) {
         UI_INFORM(ui, "select a record in the messages view first");
         return NULL;
@@ -288,68 +252,10 @@ void record_commands_republish(struct ui *ui, const struct command_call *call)
     struct message copy = *original;
     copy.projection.size = 0;
     if (destination[0] == '\0') {
-        record_commands_preview(ui, topic_of_record(ui_view(ui)), &copy);
+        record_commands_preview(ui, record_view_topic(ui_view(ui)), &copy);
     } else if (prompt_commands_resolve_name(ui, destination, topic, &copy.partition)) {
         record_commands_preview(ui, topic, &copy);
     }
-}
-
-static bool has_editor(const struct ui *ui)
-{
-    return ui->has_terminal && record_editor_command() != NULL;
-}
-
-static void edit(struct ui *ui, const char *topic, const struct message *m)
-{
-    if (ui->job == NULL && may_produce(ui)) {
-        ui->job = record_editor_new(topic, m);
-    }
-}
-
-void record_commands_edit_new(struct ui *ui, const struct object *o)
-{
-    LOCAL_ARENA(arena);
-    char topic[ACTION_TOPIC_BYTES];
-    const char *name = object_spell(&arena, o);
-    struct message m = {
-        .offset = -1, .key.raw = message_text_bytes(NULL), .value.raw = message_text_bytes("")};
-    if (!has_editor(ui)) {
-        command_open_prompt(ui, arena_printf(&arena, "produce %s ", command_quote(&arena, name)));
-    } else if (prompt_commands_resolve_name(ui, name, topic, &m.partition)) {
-        edit(ui, topic, &m);
-    }
-}
-
-void record_commands_edit_copy(struct ui *ui, const struct object *o)
-{
-    if (has_editor(ui)) {
-        edit(ui, topic_of_record(o->view), selected_message(o->view));
-    } else {
-        UI_WARN(ui, "no editor is set; set EDITOR and start the console again");
-    }
-}
-
-/* `name` is the cluster name that the user typed, or NULL if the user pressed y. */
-static void confirm(struct ui *ui, const char *name)
-{
-    const struct view *v = ui_view(ui);
-    /* A table has no widths until it is drawn, so keys typed ahead cannot confirm a preview. */
-    if (!record_view_is_draft(v) || v->table.widths[0] == 0) {
-        UI_INFORM(ui, "a record must be previewed before it can be confirmed");
-    } else if (ui->protected_name != NULL &&
-               (name == NULL || strcmp(name, ui->protected_name) != 0)) {
-        UI_WARN(ui, "this cluster is protected; to produce, type :confirm %s", ui->protected_name);
-    } else if (may_produce(ui)) {
-        record_view_ui(ui)->outgoing = message_copy(record_view_message(v));
-        snprintf(record_view_ui(ui)->outgoing_topic, ACTION_TOPIC_BYTES, "%s", v->scope.topic);
-        view_stack_pop(ui);
-        UI_INFORM(ui, "producing to %s", record_view_ui(ui)->outgoing_topic);
-    }
-}
-
-void record_commands_confirm(struct ui *ui, const struct command_call *call)
-{
-    confirm(ui, call->text);
 }
 
 void record_commands_switch_format(struct ui *ui, UNUSED const struct object *o)
@@ -372,7 +278,7 @@ void record_commands_cancel(UNUSED struct ui *ui, const struct object *o)
 
 const char *record_commands_find_obstacle(const struct object *o)
 {
-    const struct message *m = selected_message(o->view);
+    const struct message *m = record_view_selected(o->view);
     return m == NULL ? "select one record" : m->is_marker ? "it is a transaction marker" : NULL;
 }
 
@@ -380,59 +286,11 @@ void record_commands_show_schema(struct ui *ui, UNUSED const struct command_call
 {
     const struct message *m = require_record(ui);
     if (m != NULL) {
-        view_stack_push(ui, &VIEW_TARGET(&view_message, .topic = topic_of_record(ui_view(ui)),
+        view_stack_push(ui, &VIEW_TARGET(&view_message, .topic = record_view_topic(ui_view(ui)),
                                          .partition = m->partition, .arguments = m));
         ((struct record_view *)ui_view(ui)->state)->schema.is_shown = true;
         view_reload(ui_view(ui));
     }
-}
-
-static void copy_value(struct ui *ui, const struct message *m)
-{
-    LOCAL_BYTES(text);
-    record_format_line(message_shown_value(m), UI_MAX_COPY_BYTES + 1, RECORD_FORMAT_AUTO, &text);
-    if (text.size > UI_MAX_COPY_BYTES) {
-        UI_WARN(ui, "too large for the clipboard; press w to export to a .json file");
-    } else {
-        mem_free(ui->copy);
-        ui->copy = mem_strdup((char *)text.data);
-        UI_INFORM(ui, "copied the record's value");
-    }
-}
-
-static bool handle_list_key(struct ui *ui, struct view *v, enum input input)
-{
-    struct record_list *list = record_view_list(v);
-    if (input == INPUT_FILTER) {
-        command_open_prompt(ui, "search ");
-    } else if (input == INPUT_REFRESH) {
-        restart_scan(v);
-    } else if (input == INPUT_NEXT_MATCH && record_list_is_full(list) && !list->report.finished &&
-               !list->cancelled) {
-        record_list_drop_oldest(list, list->count);
-        v->table.moved = false;
-        view_reload(v);
-    } else if (input == INPUT_LAST && list->query.follow) {
-        v->table.moved = false;
-        view_reload(v);
-    } else {
-        return false;
-    }
-    return true;
-}
-
-bool record_commands_handle_key(struct ui *ui, struct view *v, int key)
-{
-    const struct message *selected = selected_message(v);
-    enum input input = keys_lookup(key);
-    if (record_view_is_draft(v) && key == 'y') {
-        confirm(ui, NULL);
-    } else if (input == INPUT_COPY && selected != NULL) {
-        copy_value(ui, selected);
-    } else {
-        return record_view_list(v) != NULL && handle_list_key(ui, v, input);
-    }
-    return true;
 }
 
 void record_commands_consume(struct ui *ui, const struct command_call *call)

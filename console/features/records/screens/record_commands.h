@@ -3,13 +3,9 @@
 
 #include "console/features/records/screens/record_view.h"
 
-/* Returns false if the key should have its usual effect instead. */
-bool record_commands_handle_key(struct ui *ui, struct view *v, int key);
 /* The menu's rows point at these. */
 const char *record_commands_find_obstacle(const struct object *o);
 void record_commands_cancel(struct ui *ui, const struct object *o);
-void record_commands_edit_new(struct ui *ui, const struct object *o);
-void record_commands_edit_copy(struct ui *ui, const struct object *o);
 void record_commands_switch_format(struct ui *ui, const struct object *o);
 
 /* Asks the operator to confirm producing a copy of `m`. */
@@ -29,7 +25,6 @@ void record_commands_seek(struct ui *ui, const struct command_call *call);
 void record_commands_search(struct ui *ui, const struct command_call *call);
 void record_commands_produce(struct ui *ui, const struct command_call *call);
 void record_commands_republish(struct ui *ui, const struct command_call *call);
-void record_commands_confirm(struct ui *ui, const struct command_call *call);
 
 /* Opens the records that "topic consume" would print. */
 void record_commands_consume(struct ui *ui, const struct command_call *call);

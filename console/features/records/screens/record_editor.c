@@ -9,6 +9,7 @@
 #include "console/base/json_document.h"
 #include "console/base/json_strings.h"
 #include "console/core/app/interactive/screen_tasks.h"
+#include "console/core/ui/commands.h"
 #include "console/features/records/commands/record_input.h"
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/scan/record_json.h"
@@ -34,7 +35,8 @@ struct record_editor {
     enum message_part next_part;
 };
 
-const char *record_editor_command(void)
+/* Returns the editor's shell command, or NULL if none is set. */
+static const char *editor_command(void)
 {
     const char *command = getenv("VISUAL");
     command = command != NULL && command[0] != '\0' ? command : getenv("EDITOR");
@@ -80,8 +82,8 @@ static enum err start_editor(struct record_editor *e, struct err_text *error)
     }
     char shell[] = "/bin/sh";
     const char *terminal = platform_terminal_path();
-    char *script = arena_printf(&e->arena, "exec %s \"$1\" <%s >%s", record_editor_command(),
-                                terminal, terminal);
+    char *script =
+        arena_printf(&e->arena, "exec %s \"$1\" <%s >%s", editor_command(), terminal, terminal);
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     posix_spawn_file_actions_init(&files);
@@ -143,7 +145,7 @@ static enum err wait_for_editor(struct record_editor *e, struct err_text *error)
         return ERR_FAIL(error, ERR_INVALID, "the editor %s %d: %s",
                         WIFEXITED(status) ? "exited with status" : "was killed by signal",
                         WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
-                        record_editor_command());
+                        editor_command());
     }
     enum err read_error = file_read_text(e->path, TEXT_FILE_RECORD, &contents, error);
     remove_file(e);
@@ -259,7 +261,8 @@ static void free_editor(struct terminal_job *job)
     mem_free(e);
 }
 
-struct terminal_job *record_editor_new(const char *topic, const struct message *m)
+/* Returns the job that edits a copy of `m`. It ends with the preview, or with a message. */
+static struct terminal_job *new_editor(const char *topic, const struct message *m)
 {
     static const char *const omitted[] = {
         "offset",      "timestamp_ms", "compression",   "transaction", "marker",
@@ -293,4 +296,39 @@ struct terminal_job *record_editor_new(const char *topic, const struct message *
     AUTO_FREE char *head = json_dumps(object, JSON_INDENT(2));
     e->text = arena_printf(&e->arena, "%s%s", head, (char *)value.data);
     return &e->job;
+}
+
+static bool has_editor(const struct ui *ui)
+{
+    return ui->has_terminal && editor_command() != NULL;
+}
+
+static void edit(struct ui *ui, const char *topic, const struct message *m)
+{
+    if (ui->job == NULL && record_view_may_produce(ui)) {
+        ui->job = new_editor(topic, m);
+    }
+}
+
+void record_editor_edit_new(struct ui *ui, const struct object *o)
+{
+    LOCAL_ARENA(arena);
+    char topic[ACTION_TOPIC_BYTES];
+    const char *name = object_spell(&arena, o);
+    struct message m = {
+        .offset = -1, .key.raw = message_text_bytes(NULL), .value.raw = message_text_bytes("")};
+    if (!has_editor(ui)) {
+        command_open_prompt(ui, arena_printf(&arena, "produce %s ", command_quote(&arena, name)));
+    } else if (prompt_commands_resolve_name(ui, name, topic, &m.partition)) {
+        edit(ui, topic, &m);
+    }
+}
+
+void record_editor_edit_copy(struct ui *ui, const struct object *o)
+{
+    if (has_editor(ui)) {
+        edit(ui, record_view_topic(o->view), record_view_selected(o->view));
+    } else {
+        UI_WARN(ui, "no editor is set; set EDITOR and start the console again");
+    }
 }

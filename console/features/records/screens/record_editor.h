@@ -8,12 +8,9 @@
  * or a failed editor cancels. */
 #pragma once
 
-#include "common/base/prelude.h"
+struct object;
+struct ui;
 
-struct message;
-struct terminal_job;
-
-/* Returns the editor's shell command, or NULL if none is set. */
-const char *record_editor_command(void);
-/* Returns the job that edits a copy of `m`. It ends with the preview, or with a message. */
-struct terminal_job *record_editor_new(const char *topic, const struct message *m);
+/* The menu's rows point at these. Without an editor, the first opens the prompt instead. */
+void record_editor_edit_new(struct ui *ui, const struct object *o);
+void record_editor_edit_copy(struct ui *ui, const struct object *o);

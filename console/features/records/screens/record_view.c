@@ -42,6 +42,40 @@ bool record_view_is_draft(const struct view *v)
     return v->ops->object == &object_draft_record;
 }
 
+const struct message *record_view_selected(const struct view *v)
+{
+    const struct row *row = object_find(v, &object_record).row;
+    return row != NULL ? row->item : record_view_message(v);
+}
+
+const char *record_view_topic(const struct view *v)
+{
+    return text_or(object_find(v, &object_record).name, v->scope.topic);
+}
+
+bool record_view_may_produce(struct ui *ui)
+{
+    /* The cluster's id may show that the cluster is protected or read-only. */
+    bool is_identified = ui->model != NULL && ui->model->cluster_id != NULL;
+    const char *why = ui->read_only          ? "this console is read-only"
+                      : !is_identified       ? "no broker has responded yet"
+                      : ui->recorded != NULL ? "the screen shows a recording"
+                      : record_view_ui(ui)->outgoing != NULL
+                          ? "the previous record is still being sent"
+                          : NULL;
+    if (why != NULL) {
+        UI_WARN(ui, "cannot produce: %s", why);
+    }
+    return why == NULL;
+}
+
+void record_view_restart_scan(struct view *v)
+{
+    record_list_restart(record_view_list(v));
+    v->table.moved = false;
+    view_reload(v);
+}
+
 void record_view_destroy(struct view *v)
 {
     struct record_view *r = v->state;
