@@ -15,6 +15,7 @@
  * run_plan_in_batches.c. */
 #pragma once
 
+#include "common/wire/kafka_error.h"
 #include "common/wire/self_healing.h"
 #include "console/base/text_format.h"
 #include "console/core/engine/action_plan.h"

@@ -12,6 +12,7 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
+#include "console/core/snapshot/security.h"
 #include "console/core/ui/page.h"
 #include "console/features/overview/screens.h"
 #include "console/features/settings/screens.h"
