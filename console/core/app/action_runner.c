@@ -186,7 +186,8 @@ static void on_timeout(void *ctx)
 {
     struct runner *p = ctx;
     if (!p->finished && admin_client_has_transferred_since(&p->transfer_mark)) {
-        session_set_deadline(&p->session, p->timeout_ms + p->action->spec.planning_ms);
+        session_set_deadline(&p->session,
+                             p->timeout_ms + action_spec_planning_ms(&p->action->spec));
         return;
     }
     if (p->finished || p->planned || p->action->plan.survey == NULL) {
@@ -196,7 +197,8 @@ static void on_timeout(void *ctx)
     p->action->plan.survey = NULL;
     set_poll_scope(p);
     /* The survey's poll must end before the one that checks the plan can start. */
-    session_set_deadline(&p->session, 2 * p->timeout_ms + p->action->spec.planning_ms);
+    session_set_deadline(&p->session,
+                         2 * p->timeout_ms + action_spec_planning_ms(&p->action->spec));
     start(p);
 }
 
@@ -217,9 +219,10 @@ static bool open_action(struct runner *p, const struct model *m)
         return false;
     }
     p->start_error.text[0] = '\0';
-    if (p->action->spec.planning_ms > spec->planning_ms) {
+    if (action_spec_planning_ms(&p->action->spec) > action_spec_planning_ms(spec)) {
         /* Opening the action has added a query, which takes time. */
-        session_set_deadline(&p->session, p->options->timeout_ms + p->action->spec.planning_ms);
+        session_set_deadline(&p->session,
+                             p->options->timeout_ms + action_spec_planning_ms(&p->action->spec));
     }
     p->action->awaits_survey = true;
     p->action->command_config = p->options->target.command_config;
@@ -241,7 +244,8 @@ static void plan(struct runner *p, const struct model *m)
     set_poll_scope(p);
     if (was_surveying ? m->survey_id != 0 : p->action->plan.survey != NULL) {
         /* A broker that is slow to answer the survey must not use up the time of the change. */
-        session_set_deadline(&p->session, p->timeout_ms + p->action->spec.planning_ms);
+        session_set_deadline(&p->session,
+                             p->timeout_ms + action_spec_planning_ms(&p->action->spec));
     }
     if (p->action->state == ACTION_OUTCOME) {
         err_set(&p->start_error, "%s", p->action->headline);
@@ -423,7 +427,7 @@ static void explain_missing_plan(const struct runner *p, char out[TEXT_MAX])
 
 static void run_loop(struct runner *p)
 {
-    session_set_deadline(&p->session, p->timeout_ms + p->spec->planning_ms);
+    session_set_deadline(&p->session, p->timeout_ms + action_spec_planning_ms(p->spec));
     session_catch_signal(&p->session, SIGINT);
     session_catch_signal(&p->session, SIGTERM);
     executor_init(&p->executor, p->run->journal, p->session.client, p->action, on_response, p);

@@ -1,4 +1,4 @@
-/* The course of every action, in the order of its steps. action_state.c lists the legal transitions.
+/* The steps of every action, in their order. action_state.c lists the legal transitions.
  *
  * Happy path:
  * 1. Plan. The kind builds a plan from a snapshot, and the operator sees its preview.
@@ -11,8 +11,8 @@
  * - Fresh metadata yields a different plan: a new preview is shown.
  * - The target was deleted or the cluster is unreachable: nothing is sent.
  * - The cluster rejects the request: the outcome gives the Kafka error and a remedy.
- * - The response is lost or progress cannot be read: the outcome is reported as unknown. The request
- *   is not repeated, because that could overwrite what another operator has done since. */
+ * - The response is lost or progress cannot be read: the outcome is reported as unknown. The
+ *   request is not repeated, because that could overwrite what another operator has done since. */
 
 #include "console/core/engine/action.h"
 
@@ -47,7 +47,7 @@ static void update_estimate(struct action *a, const struct model *m)
 
 static void keep_for_query(struct action *a, const struct model *m)
 {
-    if (a->spec.query != NULL) {
+    if (action_spec_query(&a->spec) != NULL) {
         model_unref(a->snapshot);
         a->snapshot = model_ref(m);
     }
@@ -196,7 +196,8 @@ static bool is_fresh(const struct action *a, const struct model *m, int64_t sinc
                      char why[TEXT_MAX])
 {
     const struct action_ops *ops = a->spec.ops;
-    if (a->spec.query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
+    if (action_spec_query(&a->spec) != NULL &&
+        (a->query == NULL || a->query->started_ms < since_ms)) {
         return false;
     }
     if (a->batch.phase == ACTION_PHASE_HEALING &&
@@ -214,7 +215,7 @@ static bool is_fresh(const struct action *a, const struct model *m, int64_t sinc
 static void finish_unchecked(struct action *a, const char *why)
 {
     outcome_not_sent(a, why,
-                    "The plan could not be checked against the cluster, so nothing was changed.");
+                     "The plan could not be checked against the cluster, so nothing was changed.");
 }
 
 static void begin_sending(struct action *a, const struct model *m)
@@ -223,7 +224,7 @@ static void begin_sending(struct action *a, const struct model *m)
     action_enter(a, ACTION_READY);
 }
 
-/* `now` was built with the values of the confirmed plan. Any plan that replaces it is built anew. */
+/* `now` was built with the values of the confirmed plan. A replacement is built anew. */
 static void compare_plans(struct action *a, const struct model *m, const struct action_plan *now)
 {
     const char *cluster_id = text_or(m->cluster_id, "");

@@ -76,6 +76,10 @@ struct action_copy_options {
     bool keeps_throttles;   /* Do not remove the throttles after a verification or cancellation. */
 };
 
+struct action_spec;
+typedef void action_query_fn(struct action_query *q, const struct action_spec *spec,
+                             const struct model *m);
+
 /* The parameters of a requested action. Release it with action_spec_free(), or pass it to
  * action_open(). */
 struct action_spec {
@@ -102,9 +106,9 @@ struct action_spec {
     int64_t now_ms;                 /* When the command was given; the base of relative times. */
     int64_t extra_timeout_ms;       /* Added to each wait for the cluster, for a large input. */
     struct change_journal *journal; /* For kinds that look up earlier actions; borrowed. */
-    /* These start as the kind's reads.query and reads.extra_timeout_ms. A kind that needs a query
-     * only for some arguments or clusters sets them in parse() or resolve(). */
-    void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
+    /* A kind that needs a query only for some arguments or clusters sets these in resolve(),
+     * instead of its reads.query and reads.extra_timeout_ms. */
+    action_query_fn *query;
     int64_t planning_ms;
     /* The `data` of the latest query, if the kind has one. Set before plan() and verify() run. */
     const void *queried;
@@ -131,6 +135,10 @@ enum err action_parse_command(struct action_spec *spec, const struct action_ops 
                               const struct action_arguments *arguments, int64_t now_ms,
                               struct change_journal *journal, struct err_text *text);
 void action_spec_free(struct action_spec *spec);
+/* Returns the spec's own query, or else that of its kind, or NULL. */
+action_query_fn *action_spec_query(const struct action_spec *spec);
+/* Returns how long planning takes even on a cluster without delays. */
+int64_t action_spec_planning_ms(const struct action_spec *spec);
 
 /* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns
  * `entry`. Returns ERR_UNSUPPORTED if that action cannot be resumed or undone; the caller then

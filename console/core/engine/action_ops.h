@@ -24,7 +24,7 @@ struct action_reads {
     /* Adds the data that only this spec needs to `scope`. */
     void (*poll_scope)(const struct action_spec *spec, struct poll_scope *scope);
     /* Reads data that snapshots lack; see action_query.h. */
-    void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
+    action_query_fn *query;
     /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
      * if the data cannot be read. Default: action_cluster_fresh(). */
     bool (*is_fresh)(const struct action_spec *spec, const struct model *m, int64_t since_ms,
@@ -88,10 +88,11 @@ struct action_outcome {
 
 /* How a change that the change journal has recorded is undone or continued.
  *
- * The journal keeps the spec's topic, broker and group, and the fields of each row that action_plan.h
- * marks as recorded. The engine makes a spec of the entry's kind with these targets, `entry` and
- * `undo`. The function below then fills in spec->data or changes the kind, and plan() builds the
- * plan from spec->entry. Use action_replan() if there is nothing to fill in, and see undo.h. */
+ * The journal keeps the spec's topic, broker and group, and the fields of each row that
+ * action_plan.h marks as recorded. The engine makes a spec of the entry's kind with these targets,
+ * `entry` and `undo`. The function below then fills in spec->data or changes the kind, and plan()
+ * builds the plan from spec->entry. Use action_replan() if there is nothing to fill in, and see
+ * undo.h. */
 struct action_replay {
     /* Default: not possible. */
     enum err (*undo)(struct action_spec *spec, struct err_text *text);

@@ -95,7 +95,7 @@ void action_query_advance(struct action_query **slot, struct action *a, struct a
     *q = (struct action_query){
         .action = a, .client = client, .started_ms = now_ms, .pending = 1, .slot = slot};
     *slot = a->running_query = q;
-    a->spec.query(q, &a->spec, a->snapshot);
+    action_spec_query (&a->spec)(q, &a->spec, a->snapshot);
     RELEASE_AND_NULL(model_unref, a->snapshot);
     action_query_release(q);
 }

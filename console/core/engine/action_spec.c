@@ -19,8 +19,6 @@ const struct action_ops *action_kind_named(const char *name)
 void *action_spec_set_kind(struct action_spec *spec, const struct action_ops *ops)
 {
     spec->ops = ops;
-    spec->query = ops->reads.query;
-    spec->planning_ms = ops->reads.extra_timeout_ms;
     spec->data = ops->data_size == 0 ? NULL : arena_alloc(&spec->arena, ops->data_size);
     return spec->data;
 }
@@ -218,4 +216,14 @@ void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *s
     if (spec->ops->reads.poll_scope != NULL) {
         spec->ops->reads.poll_scope(spec, scope);
     }
+}
+
+action_query_fn *action_spec_query(const struct action_spec *spec)
+{
+    return spec->query != NULL || spec->ops == NULL ? spec->query : spec->ops->reads.query;
+}
+
+int64_t action_spec_planning_ms(const struct action_spec *spec)
+{
+    return MAX(spec->planning_ms, spec->ops->reads.extra_timeout_ms);
 }

@@ -90,7 +90,7 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
                 a->result == ACTION_UNKNOWN);
     }
     return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING ||
-           (a->state == ACTION_PREVIEW && a->plan.pending && a->spec.query != NULL);
+           (a->state == ACTION_PREVIEW && a->plan.pending && action_spec_query(&a->spec) != NULL);
 }
 
 const char *action_required_name(const struct action *a)

@@ -114,7 +114,8 @@ void outcome_refused(struct action *a, const struct action_response *response, c
                  "`barnabas change describe %s` lists them.",
                  a->entry_id);
     } else {
-        text_add(a->headline, "%s: %s", text_or(a->spec.ops->outcome.failed, "Request failed"), why);
+        text_add(a->headline, "%s: %s", text_or(a->spec.ops->outcome.failed, "Request failed"),
+                 why);
         text_add(a->advice, "%s", advise_on_rejection(a, response));
     }
 }

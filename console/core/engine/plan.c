@@ -166,7 +166,7 @@ static bool review_plan(const struct action *a, struct action_plan *plan, const 
 }
 
 bool plan_build(const struct action *a, struct action_plan *plan, const struct model *m,
-                       const struct action_plan *previewed, struct err_text *text)
+                const struct action_plan *previewed, struct err_text *text)
 {
     const struct change_entry *entry = a->spec.entry;
     memset(plan, 0, sizeof *plan);
@@ -188,7 +188,7 @@ bool plan_build(const struct action *a, struct action_plan *plan, const struct m
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Continue");
     }
-    if (a->spec.query != NULL && a->query == NULL) {
+    if (action_spec_query(&a->spec) != NULL && a->query == NULL) {
         await_query(a, plan, m);
         return true;
     }

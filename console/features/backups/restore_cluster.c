@@ -131,7 +131,7 @@ struct principal_list restore_cluster_plan(struct action_plan *plan, const struc
     if (c->options.with_acls) {
         plan_entries(plan, c, m, SECURITY_ACL);
     }
-    if (plan->row_count > first && alter_security_review_acls(plan, first, m)) {
+    if (plan->row_count > first && alter_acls_review(plan, first, m)) {
         text_format(plan->confirm_name, "cluster");
     }
     return blocked;

@@ -568,7 +568,7 @@ static void review_plan(struct planner *pl, int first_acl)
         review_moves(plan, pl->moves);
     }
     /* A pipeline that always confirms deletions must not thereby confirm a lockout. */
-    bool locks_out = alter_security_review_acls(plan, first_acl, pl->model);
+    bool locks_out = alter_acls_review(plan, first_acl, pl->model);
     text_format(plan->confirm_name, "%s", locks_out ? "lockout" : destructive > 0 ? "cluster" : "");
 }
 

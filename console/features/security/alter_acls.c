@@ -3,6 +3,7 @@
 #include "console/core/engine/kafka_command.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/text/acl_explanation.h"
+#include "console/features/security/alter_acls.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/security_internal.h"
 
@@ -120,7 +121,7 @@ static struct acl numbered_acl(struct security_list list, const struct security_
     return acl;
 }
 
-bool alter_security_review_acls(struct action_plan *plan, int first, const struct model *m)
+bool alter_acls_review(struct action_plan *plan, int first, const struct model *m)
 {
     struct security_list now = m->security.entries[SECURITY_ACL];
     const char *self = m->security.principal;
@@ -170,7 +171,7 @@ bool alter_security_review_acls(struct action_plan *plan, int first, const struc
 
 static void review_acls(struct action_plan *plan, const struct model *m)
 {
-    if (alter_security_review_acls(plan, 0, m) || creates_unmatched_acl(&plan->rows[0])) {
+    if (alter_acls_review(plan, 0, m) || creates_unmatched_acl(&plan->rows[0])) {
         text_format(plan->confirm_name, "cluster");
     }
 }

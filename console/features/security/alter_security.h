@@ -12,9 +12,6 @@ struct action_row;
 struct action_row *alter_security_add_row(struct action_plan *plan, const struct model *m,
                                           const struct security_entry *e, const char *value);
 void alter_security_format_row(const struct action_row *row, char out[TEXT_MAX]);
-/* Adds warnings about the rows from `first` on, which must be ACLs. Returns true if the operator
- * may lose the right to manage ACLs. */
-bool alter_security_review_acls(struct action_plan *plan, int first, const struct model *m);
 /* Sends the rows that are not skipped in one request. They must be new ACLs, deleted ACLs, policy
  * rules, or the quotas of one entity. Only ACLs have an entry each in the result. */
 void alter_security_send_rows(struct admin admin, const struct action_row *rows, int count);

@@ -109,7 +109,7 @@ static void preview(const struct action_ops *ops, int broker, struct action_copy
     action_free(&action);
     poll_after(0);
     assert_int_equal(action_open(&action, model, "", &spec, &why), ERR_NONE);
-    if (action.spec.query != NULL) { /* This result never becomes stale. */
+    if (action_spec_query(&action.spec) != NULL) { /* This result never becomes stale. */
         action.query = MEM_NEW(struct action_query, .started_ms = INT64_MAX);
         action.spec.queried = &held;
         poll_after(0);
