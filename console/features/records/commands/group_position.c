@@ -82,7 +82,8 @@ static bool commit(struct group_position *g, struct admin_partitions offsets, st
         LOCAL_ARENA(arena);
         struct admin admin = {g->admin.client, &arena, .timeout_ms = g->admin.timeout_ms};
         if (note_result(g,
-                        admin_commit_offsets(admin, record_options_of(g->options)->group, offsets, &topic_id),
+                        admin_commit_offsets(admin, record_options_of(g->options)->group, offsets,
+                                             &topic_id),
                         "commit")) {
             return true;
         }

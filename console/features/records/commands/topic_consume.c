@@ -442,7 +442,8 @@ static bool is_covered(const struct options *o, const struct admin_metadata *met
 {
     char topic[TEXT_MAX];
     int32_t partition;
-    if (record_options_of(o)->partition != NULL || !parse_partition(metadata, word, topic, &partition)) {
+    if (record_options_of(o)->partition != NULL ||
+        !parse_partition(metadata, word, topic, &partition)) {
         return false;
     }
     for (int i = 0; o->words[i] != word; i++) {
