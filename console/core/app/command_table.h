@@ -9,7 +9,5 @@ const struct grammar *command_table();
 /* Returns the table of the command's own parameters, which may be that of its action, or NULL. */
 const struct parameter *command_table_parameters(const struct command *c);
 
-/* The commands of the console itself. */
-extern const struct feature_grammar command_table_core;
 /* What `barnabas` does without a command. Its name is "". */
 extern const struct command command_table_default;
