@@ -45,7 +45,6 @@ enum err apply_prepare(struct options *o, struct err_text *text)
     return given->prefix != NULL && !given->prunes ? ERR_INVALID : ERR_NONE;
 }
 
-/* The arguments are FILE and, for pruning, a prefix; see options_merge_prune(). */
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct apply_spec *s = spec->data;
