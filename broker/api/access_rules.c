@@ -2,9 +2,10 @@
  * ControllerApis. */
 #include "broker/api/handlers.h"
 #include "common/base/config.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/alter_configs.h"
+#include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/delete_topics.h"
 #include "common/wire/messages/describe_configs.h"
@@ -15,7 +16,7 @@
 #include "common/wire/mirror.h"
 #include "common/wire/reflection.h"
 
-enum { CONFIG_RESOURCE_GROUP = 32, CONFIG_DELETE = 1 };
+enum { CONFIG_DELETE = 1 };
 
 static enum kafka_error authorize_config(struct request *request, enum acl_operation operation,
                                          int8_t type, struct wire_str name)

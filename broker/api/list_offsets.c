@@ -8,19 +8,9 @@
 #include "broker/api/handlers.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/partition/read.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/list_offsets.h"
-
-enum {
-    TIME_LATEST = -1,
-    TIME_EARLIEST = -2,
-    TIME_MAX = -3,
-    TIME_EARLIEST_LOCAL = -4,
-    TIME_LATEST_TIERED = -5,
-    TIME_EARLIEST_PENDING_UPLOAD = -6,
-    REPLICA_CONSUMER = -1,
-    REPLICA_DEBUG = -2
-};
 
 /* A monitoring tool asks for every partition. If all those logs were loaded first, the logs that
  * other clients need would wait behind them. */
@@ -92,16 +82,16 @@ void api_free_orphans(struct api_context *api)
 static bool is_timestamp_supported(int64_t timestamp, int16_t version)
 {
     switch (timestamp) {
-    case TIME_MAX:
+    case TIMESTAMP_MAX:
         return version >= 7;
-    case TIME_EARLIEST_LOCAL:
+    case TIMESTAMP_EARLIEST_LOCAL:
         return version >= 8;
-    case TIME_LATEST_TIERED:
+    case TIMESTAMP_LATEST_TIERED:
         return version >= 9;
-    case TIME_EARLIEST_PENDING_UPLOAD:
+    case TIMESTAMP_EARLIEST_PENDING_UPLOAD:
         return version >= 11;
     default:
-        return timestamp >= TIME_EARLIEST;
+        return timestamp >= TIMESTAMP_EARLIEST;
     }
 }
 
@@ -183,7 +173,7 @@ static int64_t visible_end_offset(const struct request *request, const struct re
 {
     const struct list_offsets_request *body = request->body;
     const struct log *log = replica_log(replica);
-    if (body->replica_id != REPLICA_CONSUMER) {
+    if (body->replica_id != REPLICA_ID_CONSUMER) {
         return log_end(log);
     }
     int64_t high_watermark = replica_high_watermark(replica);
@@ -197,7 +187,7 @@ static int64_t visible_end_offset(const struct request *request, const struct re
 static bool end_known(const struct request *request, const struct replica *replica)
 {
     const struct list_offsets_request *body = request->body;
-    return body->replica_id != REPLICA_CONSUMER ||
+    return body->replica_id != REPLICA_ID_CONSUMER ||
            (replica_high_watermark_known(replica) &&
             (body->isolation_level != 1 || log_last_stable_known(replica_log(replica))));
 }
@@ -216,7 +206,7 @@ static void start_lookup(struct list_offsets *operation,
     part->lookup.log.timestamp_ms = timestamp_ms;
     part->visible_end = visible_end_offset(request, replica);
     part->lookup.log.limit_offset = part->visible_end;
-    if (timestamp_ms == TIME_MAX && part->visible_end < replica_high_watermark(replica)) {
+    if (timestamp_ms == TIMESTAMP_MAX && part->visible_end < replica_high_watermark(replica)) {
         /* As in Kafka, there is no result if the maximum lies beyond the last stable offset. */
         part->lookup.log.limit_offset = replica_high_watermark(replica);
     }
@@ -275,30 +265,31 @@ static void handle_partition(struct list_offsets *operation, const struct image_
         replica_prioritize(replica);
     }
     out->error_code = (body->replica_id >= 0 ? replica_check_for_broker : replica_check)(
-        replica, requested->current_leader_epoch, body->replica_id != REPLICA_DEBUG);
+        replica, requested->current_leader_epoch, body->replica_id != REPLICA_ID_DEBUGGING);
     if (out->error_code != KAFKA_NONE) {
         return;
     }
     struct log *log = replica_log(replica);
     switch (requested->timestamp) {
-    case TIME_LATEST:
+    case TIMESTAMP_LATEST:
         fill_latest(request, out, replica);
         return;
-    case TIME_EARLIEST:
-    case TIME_EARLIEST_LOCAL:
-        out->offset = requested->timestamp == TIME_EARLIEST ? log_start(log) : log_local_start(log);
+    case TIMESTAMP_EARLIEST:
+    case TIMESTAMP_EARLIEST_LOCAL:
+        out->offset =
+            requested->timestamp == TIMESTAMP_EARLIEST ? log_start(log) : log_local_start(log);
         set_epoch(request, out, log_epoch_at(log, out->offset));
         return;
-    case TIME_LATEST_TIERED:
+    case TIMESTAMP_LATEST_TIERED:
         fill_tiered(request, out, replica, replica_highest_remote_offset(replica));
         return;
-    case TIME_EARLIEST_PENDING_UPLOAD:
+    case TIMESTAMP_EARLIEST_PENDING_UPLOAD:
         fill_tiered(request, out, replica, replica_pending_upload_offset(replica));
         return;
     default:
         break;
     }
-    if (requested->timestamp == TIME_MAX && !end_known(request, replica)) {
+    if (requested->timestamp == TIMESTAMP_MAX && !end_known(request, replica)) {
         /* The high watermark may be stale, and the record with the maximum timestamp may lie
          * beyond it. */
         out->error_code = offset_unavailable_error(request);

@@ -11,12 +11,13 @@
 #include "broker/metadata/remote_data.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/rpc/batch.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_share_group_offsets.h"
 #include "common/wire/messages/list_groups.h"
-#include "common/wire/statistics.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "common/wire/statistics.h"
 
 enum {
     FETCH_WINDOW = 32,
@@ -25,8 +26,6 @@ enum {
     ABSENT_ROUNDS_MAX = 2,
     GROUPS_MAX_BYTES = BACKUP_OBJECT_MAX_BYTES / 4 * 3,
     COORDINATOR_FAILOVER_MS = 60000, /* A longer failure counts as an omission. */
-    TIMESTAMP_LATEST = -1,
-    TIMESTAMP_EARLIEST = -2
 };
 
 struct offset_list {

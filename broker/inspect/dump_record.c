@@ -8,6 +8,7 @@
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"
 #include "common/wire/json.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/config_record.h"
 #include "common/wire/messages/consumer_group_current_member_assignment_key.h"
 #include "common/wire/messages/consumer_group_current_member_assignment_value.h"
@@ -73,8 +74,6 @@
 #include "common/wire/record_iterator.h"
 
 #define REDACTED "(redacted)"
-
-enum { RESOURCE_BROKER = 4 };
 
 /* A decoded message. */
 struct message {
@@ -265,7 +264,7 @@ static void append_coordinator_record(enum dump_decoder decoder, const struct re
 static void redact_config(struct dump *dump, struct config_record *config, struct arena *arena)
 {
     enum stored_table table;
-    if (config->resource_type != RESOURCE_BROKER || config->value.size < 0 ||
+    if (config->resource_type != CONFIG_RESOURCE_BROKER || config->value.size < 0 ||
         stored_table_of_resource(config->resource_type, config->resource_name, &table)) {
         return;
     }

@@ -5,6 +5,7 @@
 
 #include "broker/metrics/counters.h"
 #include "broker/rpc/node_client.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/begin_quorum_epoch.h"
 #include "common/wire/messages/describe_cluster.h"
@@ -14,7 +15,7 @@
 /* The voter set can change. When the peer table is full, the least recently used slot is reused. */
 enum { PEERS_MAX = 64 };
 
-enum { ENDPOINT_CONTROLLERS = 2, DESCRIBE_TIMEOUT_MS = 5000 };
+enum { DESCRIBE_TIMEOUT_MS = 5000 };
 
 struct peer {
     struct quorum_client *peers;

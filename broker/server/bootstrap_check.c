@@ -3,10 +3,11 @@
 #include "broker/rpc/query_all_voters.h"
 #include "broker/server/server_internal.h"
 #include "common/base/printable.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 
-enum { ENDPOINT_CONTROLLERS = 2, INTERVAL_MS = 30000, CONFIRM_MS = 5000 };
+enum { INTERVAL_MS = 30000, CONFIRM_MS = 5000 };
 
 static bool is_voter_address(const struct broker *broker, const char *host, uint16_t port)
 {

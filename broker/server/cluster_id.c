@@ -15,10 +15,11 @@
 #include "broker/rpc/query_all_voters.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 
-enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, ENDPOINT_CONTROLLERS = 2 };
+enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320 };
 
 enum voter_state {
     VOTER_UNKNOWN, /* The voter gave no usable response to the latest DescribeCluster request. */

@@ -3,10 +3,9 @@
 #include "broker/rpc/query_all_voters.h"
 #include "broker/server/server_internal.h"
 #include "common/base/printable.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
-
-enum { ENDPOINT_CONTROLLERS = 2 };
 
 struct running_survey {
     struct controller_survey result;

@@ -15,6 +15,7 @@
 
 #include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/describe_configs.h"
@@ -25,7 +26,6 @@ enum {
     RECHECK_MS = 10000,
     GUESS_BACKOFF_MS = 1600
 };
-enum { RESOURCE_BROKER = 4 };
 
 struct endpoint_check {
     UT_hash_handle hh; /* Entry in broker->endpoint_checks. */
@@ -96,7 +96,7 @@ static void on_cluster_response(void *ctx, const struct client_result *reply)
     struct describe_configs_request *body = arena_alloc(arena, sizeof *body);
     *key = wire_str("node.id");
     *resource = (struct describe_configs_request_resource){
-        .resource_type = RESOURCE_BROKER,
+        .resource_type = CONFIG_RESOURCE_BROKER,
         .resource_name = wire_str(arena_printf(arena, "%d", check->broker_id)),
         .configuration_keys = {key, 1}};
     *body = (struct describe_configs_request){.resources = {resource, 1}};

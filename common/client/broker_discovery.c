@@ -6,12 +6,11 @@
  * closes or the caller discards it. A failed lookup fails the requests that wait for it, except
  * that a lookup that timed out is retried. */
 #include "common/client/cluster_internal.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/find_coordinator.h"
 #include "common/wire/messages/metadata.h"
-
-enum { BROKERS = 1, CONTROLLERS = 2 }; /* endpoint types, KIP-919 */
 
 int discovery_find_broker(const struct cluster *c, int32_t id)
 {
@@ -97,7 +96,7 @@ static void apply_metadata(struct cluster *c, const struct metadata_response *r)
 
 static void apply_describe_cluster(struct cluster *c, const struct describe_cluster_response *r)
 {
-    int8_t expected_type = c->at_controllers ? CONTROLLERS : BROKERS;
+    int8_t expected_type = c->at_controllers ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
     if (r->error_code != KAFKA_NONE || r->endpoint_type != expected_type) {
         return;
     }
@@ -162,7 +161,7 @@ static void request_metadata(struct cluster *c, int64_t now_ms)
     wire_defaults(&wire_metadata_request, &c->metadata_request);
     ASSERT(c->metadata_request.topics.count == 0);
     wire_defaults(&wire_describe_cluster_request, &c->controllers_request);
-    c->controllers_request.endpoint_type = CONTROLLERS;
+    c->controllers_request.endpoint_type = ENDPOINT_CONTROLLERS;
     c->metadata_api = metadata_api(c);
     const void *body = c->metadata_api == WIRE_METADATA ? (const void *)&c->metadata_request
                                                         : &c->controllers_request;

@@ -4,10 +4,11 @@
 #include "broker/config/broker_config.h"
 #include "broker/config/endpoints.h"
 #include "broker/quorum/quorum.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_cluster.h"
 
-enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };
+enum { CONTROLLERS_MAX = 64 };
 
 struct fill {
     struct request *request;

@@ -7,10 +7,11 @@
 #include "broker/metadata/replication_defaults.h"
 #include "broker/security/access_audit.h"
 #include "common/base/utf8.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
+enum { SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */
 enum { CONFIGS_MAX = 512 };
 enum { NAMED_MAX = 20000 };
@@ -114,7 +115,7 @@ static const struct config_view *resolve_default(const struct collector *collect
     const struct describe_configs_request *body = collector->request->body;
     const char *value = NULL;
     if (body->include_own_settings && strcmp(view->name, MIN_ISR_CONFIG) == 0 &&
-        (collector->requested->resource_type == RESOURCE_BROKER ||
+        (collector->requested->resource_type == CONFIG_RESOURCE_BROKER ||
          collector->topic_with_defaults != NULL) &&
         !replication_defaults_is_cluster_min_isr_chosen(request_image(collector->request))) {
         return resolve_unchosen_min_isr(collector, view);
@@ -122,7 +123,7 @@ static const struct config_view *resolve_default(const struct collector *collect
     if (collector->has_default_min_isr && strcmp(view->name, MIN_ISR_CONFIG) == 0) {
         /* As an override, tools would copy it to other clusters, or try to delete it for ever. */
         value = view->value;
-    } else if (collector->requested->resource_type == RESOURCE_BROKER &&
+    } else if (collector->requested->resource_type == CONFIG_RESOURCE_BROKER &&
                view->source == CONFIG_SOURCE_DEFAULT && is_factor_setting(view->name)) {
         int32_t brokers = cordons_count_usable_brokers(request_image(collector->request));
         value = arena_printf(arena, "%" PRId32, MIN(MAX(brokers, 1), DEFAULT_REPLICATION_FACTOR));
@@ -326,9 +327,9 @@ static void describe_resource(struct request *request, struct describe_operation
         /* Limit the number of requested keys, because each key is compared with every known
          * setting. */
         set_invalid(result, "the request lists too many configuration keys for this resource");
-    } else if (result->resource_type == RESOURCE_TOPIC) {
+    } else if (result->resource_type == CONFIG_RESOURCE_TOPIC) {
         describe_topic(request, state, result, &visitor);
-    } else if (result->resource_type == RESOURCE_BROKER) {
+    } else if (result->resource_type == CONFIG_RESOURCE_BROKER) {
         describe_broker(request, &state->seen, result, &visitor);
     } else if (resource_config_of(result->resource_type) != NULL) {
         describe_named(request, state, index, &visitor);

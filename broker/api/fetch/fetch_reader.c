@@ -7,6 +7,7 @@
 #include "broker/log/state/batch_cache.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/memory/budget.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 
 /* Sending records with zero-copy keeps their segment file open and takes several system calls.
@@ -20,7 +21,6 @@ enum { COPY_MAX_BYTES = BATCH_CACHE_READ_MAX_BYTES, COPIED_MAX_BYTES = 4 << 20 }
 enum { CHECKED_LIMIT_DIVISOR = 4, CHECKED_MAX_BYTES = 64 << 20 };
 
 /* Kafka's replica id for tools that compare replicas. They see the log as a follower does. */
-enum { DEBUGGING_REPLICA_ID = -2 };
 
 static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
 {
@@ -215,7 +215,7 @@ static struct log_read *prepare_read(struct fetch_reader *reader, const struct f
     /* The first batch may exceed the size limits (KIP-74). */
     read->min_one_batch = reader->counted_bytes == 0;
     int32_t replica_id = fetch_replica_id(reader->request);
-    read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
+    read->for_consumer = replica_id < 0 && replica_id != REPLICA_ID_DEBUGGING;
     return read;
 }
 

@@ -1,9 +1,10 @@
 #include "broker/coordinator/group/log_starts.h"
 
 #include "broker/rpc/batch.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/list_offsets.h"
 
-enum { TIMESTAMP_EARLIEST = -2, DEADLINE_MS = 5000, TIMEOUT_MS = 2000 };
+enum { DEADLINE_MS = 5000, TIMEOUT_MS = 2000 };
 
 struct question {
     struct rpc_entry base;

@@ -34,6 +34,7 @@
 #include "broker/tier/follower_state.h"
 #include "common/base/guides.h"
 #include "common/base/uninitialized.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/legacy_message.h"
 #include "common/wire/messages/fetch.h"
@@ -366,14 +367,14 @@ void follower_probe_list_offset(struct probe *probe, int64_t timestamp, follower
     request->replica_id = asks_leader ? replica->manager->config.broker_id : ANY_REPLICA;
     request->topics.items = topic;
     request->topics.count = 1;
-    probe->call = (struct rpc_call){.broker_id = replica->following->source,
-                                    .channel = RPC_CHANNEL_LOOKUP,
-                                    .api_key = WIRE_LIST_OFFSETS,
-                                    .min_version = timestamp < EARLIEST ? PROBE_MAX_VERSION
-                                                                        : PROBE_MIN_VERSION,
-                                    .max_version = PROBE_MAX_VERSION,
-                                    .request = request,
-                                    .done = done};
+    probe->call = (struct rpc_call){
+        .broker_id = replica->following->source,
+        .channel = RPC_CHANNEL_LOOKUP,
+        .api_key = WIRE_LIST_OFFSETS,
+        .min_version = timestamp < TIMESTAMP_EARLIEST ? PROBE_MAX_VERSION : PROBE_MIN_VERSION,
+        .max_version = PROBE_MAX_VERSION,
+        .request = request,
+        .done = done};
     replicas_send(replica->manager, &probe->call);
 }
 
@@ -450,7 +451,7 @@ static void on_probe(struct rpc_call *call, const struct client_result *result)
     }
     if (probe->leader_end < 0 && offset >= log_assigned_end(replica->log)) {
         probe->leader_end = offset;
-        follower_probe_list_offset(probe, EARLIEST, on_probe);
+        follower_probe_list_offset(probe, TIMESTAMP_EARLIEST, on_probe);
         return;
     }
     if (probe->leader_end < 0) {
@@ -676,7 +677,7 @@ static void adopt_append_ages(struct replica *replica, const struct fetch_respon
 static void handle_error(struct replica *replica, enum kafka_error error)
 {
     if (error == KAFKA_OFFSET_OUT_OF_RANGE) {
-        follower_probe_list_offset(follower_probe_start(replica), LATEST, on_probe);
+        follower_probe_list_offset(follower_probe_start(replica), TIMESTAMP_LATEST, on_probe);
         return;
     }
     if ((error == KAFKA_CORRUPT_MESSAGE || error == KAFKA_KAFKA_STORAGE_ERROR) &&
@@ -1006,7 +1007,7 @@ void follower_request_log_start(struct replica *replica)
         return;
     }
     following->start_probe = MEM_NEW(struct probe, .replica = replica);
-    follower_probe_list_offset(following->start_probe, EARLIEST, on_log_start);
+    follower_probe_list_offset(following->start_probe, TIMESTAMP_EARLIEST, on_log_start);
 }
 
 void follower_maybe_pause(struct replica *replica, int64_t now_ms)

@@ -11,7 +11,6 @@
 struct fetch_response_partition;
 
 /* Special ListOffsets timestamps. */
-enum { LATEST = -1, EARLIEST = -2, EARLIEST_LOCAL = -4, LATEST_TIERED = -5 };
 
 /* The offset lookups that find where a follower has to continue. It does not fetch meanwhile. These
  * are unrelated to the fetch of FETCH_PROBING, and to the probes of peer_contact.c. */

@@ -16,6 +16,7 @@
 #include "broker/replica/follower/follower.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/follower_state.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
@@ -135,7 +136,8 @@ static void on_offset_listed(struct rpc_call *call, const struct client_result *
         fail_attempt(probe, reason);
         return;
     }
-    int64_t last_skipped = part->offset - (probe->timestamp == EARLIEST_LOCAL && part->offset > 0);
+    int64_t last_skipped =
+        part->offset - (probe->timestamp == TIMESTAMP_EARLIEST_LOCAL && part->offset > 0);
     if (last_skipped < log_assigned_end(replica->log) || last_skipped < probe->start_offset) {
         if (probe->is_optional) {
             follower_probe_end(replica);
@@ -175,10 +177,12 @@ bool tiered_follower_intercept(struct replica *replica, const struct fetch_respo
     int64_t start_offset = log_start(replica->log);
     probe->start_offset = MAX(part->log_start_offset, start_offset);
     probe->is_optional = !has_moved;
-    probe->timestamp = skips_all_tiered(replica) ? LATEST_TIERED : EARLIEST_LOCAL;
+    probe->timestamp =
+        skips_all_tiered(replica) ? TIMESTAMP_LATEST_TIERED : TIMESTAMP_EARLIEST_LOCAL;
     if (has_moved) {
-        probe->fallback_timestamp =
-            probe->timestamp == LATEST_TIERED ? EARLIEST_LOCAL : LATEST_TIERED;
+        probe->fallback_timestamp = probe->timestamp == TIMESTAMP_LATEST_TIERED
+                                        ? TIMESTAMP_EARLIEST_LOCAL
+                                        : TIMESTAMP_LATEST_TIERED;
     }
     follower_probe_list_offset(probe, probe->timestamp, on_offset_listed);
     return true;

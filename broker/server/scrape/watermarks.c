@@ -7,15 +7,11 @@
  * returns an error or misses the deadline. A follower's copy is never used, as it may be stale. */
 #include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape_internal.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/list_offsets.h"
 
-enum {
-    PARTITIONS_PER_REQUEST = 500,
-    DEADLINE_MS = 3000,
-    LATEST_TIMESTAMP = -1,
-    CONSUMER_REPLICA_ID = -1
-};
+enum { PARTITIONS_PER_REQUEST = 500, DEADLINE_MS = 3000 };
 
 struct watermark_topic {
     const char *name;
@@ -68,7 +64,7 @@ static void send_request(struct leader_query *query)
 {
     struct broker *broker = query->scrape->broker;
     struct list_offsets_request_topic *topic = NULL;
-    query->request = (struct list_offsets_request){.replica_id = CONSUMER_REPLICA_ID,
+    query->request = (struct list_offsets_request){.replica_id = REPLICA_ID_CONSUMER,
                                                    .topics = {query->topics, 0}};
     for (int i = 0; i < PARTITIONS_PER_REQUEST && query->unsent != NULL; i++) {
         const struct watermark *wanted = query->unsent;
@@ -82,7 +78,7 @@ static void send_request(struct leader_query *query)
         query->partitions[i] =
             (struct list_offsets_request_partition){.partition_index = wanted->partition,
                                                     .current_leader_epoch = -1,
-                                                    .timestamp = LATEST_TIMESTAMP};
+                                                    .timestamp = TIMESTAMP_LATEST};
     }
     query->call.timeout_ms = query->scrape->watermarks.deadline_ms - env_now_ms(broker->env);
     rpc_send(broker->rpc, &query->call);

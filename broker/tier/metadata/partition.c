@@ -13,6 +13,7 @@
 #include "broker/metadata/held_topics.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/metadata/internal.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
@@ -21,7 +22,6 @@
 enum { POLL_INTERVAL_MS = 1000, BACKOFF_MS = 10, BACKOFF_DOUBLINGS_MAX = 7 };
 enum { PARTITION_FETCH_BYTES = 256 << 10, FETCH_BYTES = 4 << 20, BATCH_MAX_BYTES = 8 << 20 };
 enum { SKIP_BUDGET_DIVISOR = 8, PAUSE_BUDGET_DIVISOR = 4 };
-enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };
 
 /* A partition's part of a Fetch or ListOffsets request. */
 struct read_entry {
@@ -369,7 +369,7 @@ static void on_looked_up(struct rpc_entry *entry, const struct client_result *re
     remote_metadata_wake(p->metadata, p);
     if (error != KAFKA_NONE || offset < 0) {
         note_request_failure(entry, result, error);
-    } else if (read_of(entry)->offset == LATEST_TIMESTAMP) {
+    } else if (read_of(entry)->offset == TIMESTAMP_LATEST) {
         p->load_end_offset = p->load_end_offset < 0 ? offset : p->load_end_offset;
         remote_requests_on_end_offset(p, offset);
     } else {
@@ -427,11 +427,11 @@ static void send_next_request(struct metadata_partition *p)
     if (env_now_ms(env) < p->next_request_ms) {
         env_timer_set(env, &p->timer, p->next_request_ms);
     } else if (p->position < 0) {
-        send_read(p, &LOOKUP, EARLIEST_TIMESTAMP);
+        send_read(p, &LOOKUP, TIMESTAMP_EARLIEST);
     } else if ((needs.end_offset && !p->has_just_looked_up) || (!p->is_loaded && !is_loading)) {
         remote_requests_on_lookup(p);
         p->has_just_looked_up = true;
-        send_read(p, &LOOKUP, LATEST_TIMESTAMP);
+        send_read(p, &LOOKUP, TIMESTAMP_LATEST);
     } else if (must_fetch || needs.end_offset || env_now_ms(env) >= p->next_poll_ms) {
         p->has_just_looked_up = false;
         send_read(p, &FETCH, p->position);

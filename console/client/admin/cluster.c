@@ -1,6 +1,7 @@
 #include "console/client/admin/cluster.h"
 
 #include "common/base/version.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/add_raft_voter.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_cluster.h"
@@ -26,10 +27,9 @@ static void read_cluster(struct admin_result *result, struct arena *arena)
 const struct admin_cluster *admin_describe_cluster(struct admin admin,
                                                    struct admin_cluster_query query)
 {
-    enum { BROKERS = 1, CONTROLLERS = 2 };
     struct describe_cluster_request body = {
         .include_cluster_authorized_operations = query.with_operations,
-        .endpoint_type = query.of_controllers ? CONTROLLERS : BROKERS,
+        .endpoint_type = query.of_controllers ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS,
         .include_fenced_brokers = query.with_fenced};
     return ADMIN_CALL(admin, describe_cluster, &body, ADMIN_READS(admin_cluster, read_cluster));
 }

@@ -3,7 +3,7 @@
  * admin.h for the rules. */
 #pragma once
 
-#include "console/base/config_resource.h"
+#include "common/wire/kafka_constants.h"
 #include "console/client/admin/admin.h"
 
 struct describe_configs_response_result;

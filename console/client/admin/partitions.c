@@ -1,5 +1,6 @@
 #include "console/client/admin/partitions.h"
 
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/alter_partition_reassignments.h"
 #include "common/wire/messages/alter_replica_log_dirs.h"
 #include "common/wire/messages/delete_records.h"
@@ -10,21 +11,18 @@
 #include "common/wire/messages/write_txn_markers.h"
 #include "console/client/admin/call.h"
 
-enum { CONSUMER = -1, DEBUGGER = -2 }; /* Replica ids. A follower serves only the second. */
-
 const struct admin_result *admin_list_offsets(struct admin admin, int32_t broker,
                                               struct admin_partitions partitions,
                                               enum admin_log_position position)
 {
-    enum { LATEST = -1, EARLIEST = -2 };
-    struct list_offsets_request body = {.replica_id =
-                                            position == ADMIN_REPLICA_END ? DEBUGGER : CONSUMER};
+    struct list_offsets_request body = {
+        .replica_id = position == ADMIN_REPLICA_END ? REPLICA_ID_DEBUGGING : REPLICA_ID_CONSUMER};
     FOR_EACH_ITEM(p, partitions) {
         auto topic = ADMIN_TOPIC(admin.arena, body.topics, name, p->topic);
         *PUSH_ITEM(admin.arena, topic->partitions) = (struct list_offsets_request_partition){
             .partition_index = p->partition,
             .current_leader_epoch = -1,
-            .timestamp = position == ADMIN_LOG_START ? EARLIEST : LATEST};
+            .timestamp = position == ADMIN_LOG_START ? TIMESTAMP_EARLIEST : TIMESTAMP_LATEST};
     }
     return ADMIN_CALL(admin, list_offsets, &body, .node = cluster_broker(broker),
                       .entries = "topics.partitions");
@@ -57,7 +55,7 @@ static const struct admin_logs *fetch(struct admin admin, int32_t broker,
         to->fetch_offset = p->offset;
         to->last_fetched_epoch = p->epoch;
         /* The first batch is returned whatever its size. */
-        to->partition_max_bytes = replica_id == CONSUMER ? 1 : 0;
+        to->partition_max_bytes = replica_id == REPLICA_ID_CONSUMER ? 1 : 0;
     }
     return ADMIN_CALL(admin, fetch, &body, .node = cluster_broker(broker), .below_version = BY_ID,
                       ADMIN_READS(admin_logs, read_logs));
@@ -67,13 +65,13 @@ const struct admin_logs *admin_read_batch(struct admin admin, int32_t leader,
                                           struct admin_partition partition)
 {
     partition.epoch = -1;
-    return fetch(admin, leader, (struct admin_partitions){&partition, 1}, CONSUMER);
+    return fetch(admin, leader, (struct admin_partitions){&partition, 1}, REPLICA_ID_CONSUMER);
 }
 
 const struct admin_logs *admin_compare_epochs(struct admin admin, int32_t broker,
                                               struct admin_partitions partitions)
 {
-    return fetch(admin, broker, partitions, DEBUGGER);
+    return fetch(admin, broker, partitions, REPLICA_ID_DEBUGGING);
 }
 
 const struct admin_result *admin_delete_records(struct admin admin, int32_t leader,

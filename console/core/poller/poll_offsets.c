@@ -4,6 +4,7 @@
  * all, and reads the leader's log end, the followers' log ends and the high watermark in that
  * order. Failure modes: a broker that is down or still owes a response is skipped, and its last
  * offsets stay in the snapshot with the time at which they were read. */
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/list_offsets.h"
 #include "console/base/clock.h"
 #include "console/core/poller/poll_rotation.h"
@@ -13,9 +14,7 @@
 #include "console/core/snapshot/totals.h"
 
 /* Special values of the ReplicaId field in a ListOffsets request. */
-enum { CONSUMER_REPLICA_ID = -1, DEBUGGING_REPLICA_ID = -2 };
 /* Special values of the Timestamp field in a ListOffsets request. */
-enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };
 enum { READ_COMMITTED = 1 }; /* A value of the IsolationLevel field in a ListOffsets request. */
 
 /* The flags in offset_sampling.marks. */
@@ -38,8 +37,8 @@ static void request_offsets(struct poll *p, const struct list_offsets_builder *b
         struct call *c = poll_call_new(p, broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets);
         c->kind = kind;
         int32_t replica_id =
-            kind == OFFSET_REPLICA_END ? DEBUGGING_REPLICA_ID : CONSUMER_REPLICA_ID;
-        int64_t at = kind == OFFSET_LOG_START ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
+            kind == OFFSET_REPLICA_END ? REPLICA_ID_DEBUGGING : REPLICA_ID_CONSUMER;
+        int64_t at = kind == OFFSET_LOG_START ? TIMESTAMP_EARLIEST : TIMESTAMP_LATEST;
         struct list_offsets_request *r = list_offsets_build(b, i, replica_id, at, &c->arena);
         r->isolation_level = kind == OFFSET_STABLE ? READ_COMMITTED : 0;
         c->request = r;
@@ -60,7 +59,7 @@ static void request_offsets_for_time(struct poll *p, const struct list_offsets_b
         struct call *c = poll_call_new(p, b->requests[i].broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS,
                                        on_offsets_for_time);
         c->at_ms = at_ms;
-        c->request = list_offsets_build(b, i, CONSUMER_REPLICA_ID, c->at_ms, &c->arena);
+        c->request = list_offsets_build(b, i, REPLICA_ID_CONSUMER, c->at_ms, &c->arena);
         poll_call_send(c, 1);
     }
 }

@@ -1,6 +1,7 @@
 /* Requests the cluster's metadata, and begins each stage of a poll. poller.h describes their order.
  */
 #include "common/wire/acl_operations.h"
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/metadata.h"
@@ -46,11 +47,10 @@ bool poll_can_call(const struct poll *p, int32_t broker)
 
 void poll_request_controllers(struct poll *p)
 {
-    enum { CONTROLLERS = 2 };
     struct call *c =
         poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CLUSTER, MODEL_CLUSTER, on_metadata);
     struct describe_cluster_request *r = c->request;
-    r->endpoint_type = CONTROLLERS;
+    r->endpoint_type = ENDPOINT_CONTROLLERS;
     poll_call_send(c, 1);
 }
 

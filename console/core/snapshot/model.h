@@ -16,7 +16,7 @@
 #pragma once
 
 #include "common/base/uuid.h"
-#include "console/base/config_resource.h"
+#include "common/wire/kafka_constants.h"
 #include "console/base/sentinels.h"
 #include "console/base/sparkline.h"
 #include "console/core/snapshot/field_row.h"

@@ -1,15 +1,11 @@
 /* The mirror's requests, most of which concern the partitions that one broker leads. */
+#include "common/wire/kafka_constants.h"
 #include "common/wire/message_keys.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/messages/offset_commit.h"
 #include "console/features/mirror/copy/mirror_internal.h"
 
-enum {
-    TIMESTAMP_LATEST = -1,
-    TIMESTAMP_EARLIEST = -2,
-    TIMESTAMP_EARLIEST_LOCAL = -4,
-    FIRST_COMMIT_WITH_IDS = 10
-};
+enum { TIMESTAMP_EARLIEST_LOCAL = -4, FIRST_COMMIT_WITH_IDS = 10 };
 
 struct call *mirror_call_new(struct mirror *m, enum side side, struct job *job,
                              void (*done)(struct call *call, const struct client_result *result))

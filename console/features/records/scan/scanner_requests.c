@@ -1,4 +1,5 @@
 /* The scanner's Metadata, ListOffsets and Fetch requests, and its recovery from their errors. */
+#include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_offsets.h"
@@ -9,8 +10,6 @@
 #include "console/features/records/scan/tail_search.h"
 
 enum {
-    LATEST_TIMESTAMP = -1,
-    EARLIEST_TIMESTAMP = -2,
     MAX_FETCH_VERSION = 12, /* Later versions identify topics only by id. */
     MAX_FETCH_BYTES = 4 << 20,
     BUFFER_BYTES = 16 << 20, /* The target for the responses of all brokers together. */
@@ -450,8 +449,8 @@ static struct client_request build_list_offsets(struct scan_request *request,
         enum scan_phase phase = partitions[i]->phase;
         wire_struct_defaults(&wire_struct_list_offsets_request_partition, &entries[i]);
         entries[i].partition_index = partitions[i]->id;
-        entries[i].timestamp = phase == SCAN_LIST_START ? EARLIEST_TIMESTAMP
-                               : phase == SCAN_LIST_END ? LATEST_TIMESTAMP
+        entries[i].timestamp = phase == SCAN_LIST_START ? TIMESTAMP_EARLIEST
+                               : phase == SCAN_LIST_END ? TIMESTAMP_LATEST
                                                         : s->query->from.value;
     }
     *topic = (struct list_offsets_request_topic){wire_str(s->query->topic), {entries, count}};
