@@ -285,9 +285,6 @@ struct api_row {
 const struct api_row *api_table(int *count);
 const struct api_row *api_row_of(int16_t key);
 
-/* Applies Kafka's rule for topic names: 1 to 249 characters of [a-zA-Z0-9._-], except "." and
- * "..". */
-bool api_topic_name_valid(struct wire_str name);
 /* Looks up a topic by name or, if the name is null or empty, by id. Returns NULL if it is
  * unknown. */
 const struct image_topic *api_topic(const struct image *image, struct wire_str name,

@@ -11,16 +11,6 @@ void *api_response(struct request *request)
     return response;
 }
 
-bool api_topic_name_valid(struct wire_str name)
-{
-    if (name.size <= 0 || name.size > 249 || wire_str_is(name, ".") || wire_str_is(name, "..")) {
-        return false;
-    }
-    return ARRAY_ALL(c, name.data, name.size,
-                     (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
-                         (*c >= '0' && *c <= '9') || *c == '.' || *c == '_' || *c == '-');
-}
-
 const struct image_topic *api_topic(const struct image *image, struct wire_str name,
                                     const struct uuid *id)
 {

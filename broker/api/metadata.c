@@ -16,6 +16,7 @@
 #include "common/base/uninitialized.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/metadata.h"
+#include "common/wire/topic_name.h"
 
 /* Listing more partitions rarely fits in one turn. With three replicas, these take 420 kB. */
 enum { ONE_TURN_PARTITIONS_MAX = 10000 };
@@ -190,7 +191,7 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
 {
     out->name = requested->name;
     out->topic_authorized_operations = topic_operations(request, out->name);
-    if (!api_topic_name_valid(requested->name)) {
+    if (!topic_name_valid(requested->name, NULL)) {
         out->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
         return;
     }

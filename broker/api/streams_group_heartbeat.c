@@ -11,6 +11,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/streams_group_heartbeat.h"
 #include "common/wire/reflection.h"
+#include "common/wire/topic_name.h"
 
 enum { PROBLEMS_SHOWN_MAX = 3, ERROR_SHOWN_MAX_BYTES = 2048 };
 
@@ -46,9 +47,9 @@ static enum kafka_error check_name(struct request *request, struct wire_str topi
     struct coordinator_call *call = request->state;
     struct streams_group_heartbeat_response *response = call->response;
     const char *name = topic.size < 256 ? wire_str_dup(&request->arena, topic) : "...";
-    const char *problem = !api_topic_name_valid(topic) ? "is not a valid topic name"
-                          : api_topic_internal(name)   ? "is one of Kafka's internal topics"
-                                                       : NULL;
+    const char *problem = !topic_name_valid(topic, NULL) ? "is not a valid topic name"
+                          : api_topic_internal(name)     ? "is one of Kafka's internal topics"
+                                                         : NULL;
     if (problem == NULL) {
         return KAFKA_NONE;
     }

@@ -16,6 +16,7 @@
 #include "common/wire/messages/alter_configs.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/string_codec.h"
+#include "common/wire/topic_name.h"
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
 enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20, ORDINARY_KEY_BYTES_MAX = 64 };

@@ -573,7 +573,6 @@ void add_placed_partitions(struct controller *controller, const struct uuid *top
 
 /* Returns the named topic, or NULL if it does not exist or `name` is null. */
 const struct image_topic *topic_lookup(const struct image *image, struct wire_str name);
-bool topic_name_valid(struct wire_str name, struct err_text *text);
 
 /* A set of byte strings, used to detect duplicates in requests. Zero-initialise it. */
 struct name_set {

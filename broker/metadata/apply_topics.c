@@ -7,8 +7,9 @@
 #include "common/wire/messages/partition_record.h"
 #include "common/wire/messages/remove_topic_record.h"
 #include "common/wire/messages/topic_record.h"
+#include "common/wire/topic_name.h"
 
-enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1, TOPIC_NAME_BYTES_MAX = 249 };
+enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1 };
 
 static enum err topic_not_found(const struct apply_ctx *ctx, const struct uuid *id)
 {
@@ -19,7 +20,7 @@ enum err apply_topic(struct apply_ctx *ctx, const void *msg)
 {
     const struct topic_record *record = msg;
     struct image *image = ctx->image;
-    if (record->name.size <= 0 || record->name.size > TOPIC_NAME_BYTES_MAX) {
+    if (record->name.size <= 0 || record->name.size > TOPIC_NAME_MAX_BYTES) {
         return ERR_FAIL(ctx->text, ERR_INVALID, "invalid topic name length: %" PRId32 " bytes",
                         record->name.size);
     }

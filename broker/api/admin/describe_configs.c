@@ -10,6 +10,7 @@
 #include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_configs.h"
+#include "common/wire/topic_name.h"
 
 enum { SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */
@@ -222,7 +223,7 @@ static void describe_topic(struct request *request, struct describe_operation *s
     const struct image_topic *topic =
         api_topic(request_image(request), result->resource_name, NULL);
     if (topic == NULL) {
-        bool valid = api_topic_name_valid(result->resource_name);
+        bool valid = topic_name_valid(result->resource_name, NULL);
         result->error_code =
             valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC_EXCEPTION;
     } else if (!reject_duplicate(request, &state->seen, topic, result)) {

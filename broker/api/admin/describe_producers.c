@@ -3,6 +3,7 @@
 #include "broker/log/log.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_producers.h"
+#include "common/wire/topic_name.h"
 
 enum { PRODUCERS_PER_STEP = 128 };
 
@@ -47,7 +48,7 @@ static void describe_partition(struct request *request, struct wire_str name,
         api_replica(request, topic, false, out->partition_index, &out->error_code);
     if (replica == NULL) {
         out->error_code =
-            api_topic_name_valid(name) ? out->error_code : KAFKA_INVALID_TOPIC_EXCEPTION;
+            topic_name_valid(name, NULL) ? out->error_code : KAFKA_INVALID_TOPIC_EXCEPTION;
         return;
     }
     out->error_code = replica_check(replica, -1, false);

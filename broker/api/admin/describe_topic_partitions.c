@@ -6,6 +6,7 @@
 #include "common/base/config.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_topic_partitions.h"
+#include "common/wire/topic_name.h"
 
 typedef struct describe_topic_partitions_response_topic response_topic;
 typedef struct describe_topic_partitions_response_partition response_partition;
@@ -75,8 +76,8 @@ static void add_unknown(struct pages *pages, struct wire_str name)
     response_topic *out = add_topic_entry(pages, name);
     char *text = wire_str_dup(&pages->request->arena, name);
     out->is_internal = api_topic_internal(text);
-    out->error_code = api_topic_name_valid(name) ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
-                                                 : KAFKA_INVALID_TOPIC_EXCEPTION;
+    out->error_code = topic_name_valid(name, NULL) ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                                                   : KAFKA_INVALID_TOPIC_EXCEPTION;
 }
 
 /* Adds a topic's partitions to the response. If the response reaches its partition limit, sets the

@@ -9,6 +9,7 @@
 #include "common/wire/messages/alter_policies.h"
 #include "common/wire/messages/describe_policies.h"
 #include "common/wire/messages/stored_values.h"
+#include "common/wire/topic_name.h"
 
 enum { RULES_PER_REQUEST_MAX = 1000, RULE_TEXT_BYTES_MAX = 249 };
 

@@ -10,6 +10,7 @@
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/topic_record.h"
 #include "common/wire/mirror.h"
+#include "common/wire/topic_name.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 

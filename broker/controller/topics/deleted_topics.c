@@ -40,6 +40,7 @@
 #include "common/wire/messages/remove_topic_record.h"
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/messages/topic_record.h"
+#include "common/wire/topic_name.h"
 
 enum {
     PURGE_INTERVAL_MS = 1000,

@@ -3,11 +3,11 @@
 #include "broker/controller/topics/capacity.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/topic_memory.h"
+#include "common/wire/topic_name.h"
 
 enum {
     CAPACITY_DIVISOR = 2,
     PARTITIONS_PER_PART_MAX = 31, /* A part has 512 bytes, and a partition takes at least 17. */
-    NAME_BYTES_MAX = 249
 };
 
 /* Returns the nodes whose limit for held topics is below `bytes`. */
@@ -28,7 +28,7 @@ bool held_memory_may_be_full(const struct controller *controller)
 {
     LOCAL_ARENA(arena);
     int64_t bytes = (int64_t)stored_table_count(controller->image, STORED_HELD_PARTS) *
-                    topic_memory_of_held(NAME_BYTES_MAX, 2, PARTITIONS_PER_PART_MAX);
+                    topic_memory_of_held(TOPIC_NAME_MAX_BYTES, 2, PARTITIONS_PER_PART_MAX);
     return list_smaller_nodes(controller, bytes, &arena).count > 0;
 }
 

@@ -9,14 +9,15 @@
 #include "broker/config/tiered_topic_config.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/held_topics.h"
-#include "broker/metadata/store_lease.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/restores.h"
+#include "broker/metadata/store_lease.h"
 #include "common/wire/backup.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/purge_backup.h"
+#include "common/wire/topic_name.h"
 
 enum { PRUNED_BACKUPS_MAX = 2000, LOST_BACKUPS_MAX = 500, NAMED_BORROWERS_MAX = 20 };
 

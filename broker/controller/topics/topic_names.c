@@ -1,44 +1,9 @@
-/* Topic name validation, and the name_set container. */
+/* The lookup of a topic by its name, and the name_set container. */
 #include "broker/controller/controller_internal.h"
-
-enum { TOPIC_NAME_BYTES_MAX = 249 };
-
-#define INVALID_NAME "Topic name is invalid: "
-
-static bool is_legal_char(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-}
 
 const struct image_topic *topic_lookup(const struct image *image, struct wire_str name)
 {
     return name.size < 0 ? NULL : image_topic_by_text(image, name.data, (size_t)name.size);
-}
-
-bool topic_name_valid(struct wire_str name, struct err_text *text)
-{
-    if (name.size <= 0) {
-        return ERR_FAIL(text, false, INVALID_NAME "it must not be empty");
-    }
-    if (name.size > TOPIC_NAME_BYTES_MAX) {
-        err_set(text,
-                INVALID_NAME "a name can have at most %d characters, but this one has %" PRId32,
-                TOPIC_NAME_BYTES_MAX, name.size);
-        return false;
-    }
-    for (int32_t i = 0; i < name.size; i++) {
-        if (!is_legal_char(name.data[i])) {
-            err_set(text,
-                    INVALID_NAME "a name can contain only ASCII letters, digits, '.', '_' and '-'");
-            return false;
-        }
-    }
-    if (wire_str_is(name, ".") || wire_str_is(name, "..")) {
-        err_set(text, INVALID_NAME "a topic cannot be called \"%.*s\"", (int)name.size, name.data);
-        return false;
-    }
-    return true;
 }
 
 struct name_set_member {

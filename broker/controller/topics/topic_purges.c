@@ -18,6 +18,7 @@
 #include "common/wire/messages/broker_heartbeat.h"
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/stored_values.h"
+#include "common/wire/topic_name.h"
 
 /* These keep a row below 32 KiB. */
 enum { PENDING_BROKERS_MAX = 2000, EXPLAINED_BROKERS_MAX = 4, REMAINS_BYTES_MAX = 500 };

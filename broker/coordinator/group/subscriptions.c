@@ -1,6 +1,7 @@
 #include "broker/coordinator/group/subscriptions.h"
 
 #include "broker/coordinator/group/held_offsets.h"
+#include "common/wire/topic_name.h"
 
 /* A group with this many entries gets no further one for a topic that does not exist. */
 enum { MISSING_TOPIC_ENTRIES_MAX = 1000 };
@@ -9,7 +10,6 @@ enum { MISSING_TOPIC_ENTRIES_MAX = 1000 };
  * its record as another name, and its tombstone would have another key. */
 static bool is_plausible_name(struct wire_str name)
 {
-    enum { TOPIC_NAME_MAX_BYTES = 249 };
     return name.size > 0 && name.size <= TOPIC_NAME_MAX_BYTES &&
            ARRAY_ALL(c, name.data, name.size, *c > ' ' && *c <= '~');
 }

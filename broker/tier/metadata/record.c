@@ -5,8 +5,9 @@
 #include "common/base/murmur2.h"
 #include "common/wire/messages/remote_log_segment_metadata_record.h"
 #include "common/wire/messages/remote_log_segment_metadata_update_record.h"
+#include "common/wire/topic_name.h"
 
-enum { TOPIC_NAME_MAX_BYTES = 249, CUSTOM_METADATA_MAX_BYTES = 64 << 10 };
+enum { CUSTOM_METADATA_MAX_BYTES = 64 << 10 };
 
 static const char MALFORMED[] = "it is malformed";
 
@@ -62,12 +63,10 @@ void remote_record_encode(const struct remote_record *record, struct wire_out *o
 static const char *set_partition(struct remote_record *record, struct wire_str topic,
                                  struct uuid topic_id, int32_t partition, struct arena *arena)
 {
-    static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     record->topic = wire_str_dup(arena, topic);
     record->topic_id = topic_id;
     record->partition = partition;
-    bool is_valid = topic.size > 0 && topic.size <= TOPIC_NAME_MAX_BYTES &&
-                    strspn(record->topic, legal) == (size_t)topic.size && partition >= 0;
+    bool is_valid = topic_name_has_legal_form(topic) && partition >= 0;
     return is_valid ? NULL : "its topic name or partition number is not valid";
 }
 

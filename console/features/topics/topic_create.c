@@ -1,5 +1,6 @@
 /* Creates a topic. */
 
+#include "common/wire/topic_name.h"
 #include "console/client/admin/configs.h"
 #include "console/client/admin/topics.h"
 #include "console/core/app/options.h"
@@ -109,14 +110,6 @@ static int32_t add_count(struct action_plan *plan, const char *label, const char
     return count;
 }
 
-static bool is_legal(const char *topic)
-{
-    static const char letters[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-    return topic[strspn(topic, letters)] == '\0' && strcmp(topic, ".") != 0 &&
-           strcmp(topic, "..") != 0;
-}
-
 static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, UNUSED struct err_text *text)
 {
@@ -136,7 +129,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
         text_add(list, "%s%s=", i == 0 ? "" : " ", TEXT_SAFE(t->configs.items[i].key));
         text_add(list, "%s", TEXT_SAFE(t->configs.items[i].value));
     }
-    if (!is_legal(spec->topic)) {
+    if (!topic_name_valid(wire_str(spec->topic), NULL)) {
         text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
     } else if (model_find_topic(m, spec->topic) != NULL) {
         text_add(plan->notice, "Cannot create the topic: it already exists.");

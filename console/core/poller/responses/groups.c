@@ -15,15 +15,13 @@
 #include "common/wire/messages/share_group_describe.h"
 #include "common/wire/mirror.h"
 #include "common/wire/reflection.h"
+#include "common/wire/topic_name.h"
 #include "console/core/poller/responses/reported_activity.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_type.h"
 
-#define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-
 enum {
-    TOPIC_MAX_BYTES = 249,
     SUBSCRIPTIONS_MAX = 1 << 18, /* Of all members of a group together. */
     ALLOCATION_OVERHEAD_BYTES = 16,
     /* These divide the snapshot's budget. Only small groups may use its second half. */
@@ -236,8 +234,8 @@ static bool admit_offsets(struct model *draft, struct model_group *g, size_t siz
 
 const char *group_update_topic(struct model *draft, struct wire_str name)
 {
-    char text[TOPIC_MAX_BYTES + 1];
-    if (name.size <= 0 || name.size > TOPIC_MAX_BYTES) {
+    char text[TOPIC_NAME_MAX_BYTES + 1];
+    if (name.size <= 0 || name.size > TOPIC_NAME_MAX_BYTES) {
         return NULL;
     }
     memcpy(text, name.data, (size_t)name.size);
@@ -246,7 +244,7 @@ const char *group_update_topic(struct model *draft, struct wire_str name)
     if (topic != NULL) {
         return topic->name;
     }
-    return text[strspn(text, TOPIC_CHARACTERS)] == '\0' ? arena_strdup(&draft->arena, text) : NULL;
+    return topic_name_has_legal_form(name) ? arena_strdup(&draft->arena, text) : NULL;
 }
 
 /* The topics of a group's members, with repetitions. The names refer to the response. */

@@ -1,12 +1,8 @@
 #include "console/features/mirror/copy/topic_selection.h"
 
-#include <ctype.h>
 #include <fnmatch.h>
 
-static bool is_name_character(char c)
-{
-    return (isascii(c) && isalnum((unsigned char)c)) || c == '.' || c == '_' || c == '-';
-}
+#include "common/wire/topic_name.h"
 
 /* Returns true if the pattern has only the characters of topic names, and wildcards. */
 static bool has_shell_syntax(const char *pattern)
@@ -14,7 +10,7 @@ static bool has_shell_syntax(const char *pattern)
     int depth = 0; /* A class such as [[:digit:]] has two levels. */
     for (const char *at = pattern; *at != '\0' && depth >= 0; at++) {
         depth += (*at == '[') - (*at == ']');
-        if (!is_name_character(*at) && strchr(depth > 0 ? "[]!^:" : "]*?", *at) == NULL) {
+        if (!topic_name_allows_character(*at) && strchr(depth > 0 ? "[]!^:" : "]*?", *at) == NULL) {
             return false;
         }
     }

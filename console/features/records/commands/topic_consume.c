@@ -1,3 +1,4 @@
+#include "common/wire/topic_name.h"
 #include "console/features/records/commands.h"
 
 #include <errno.h>
@@ -27,7 +28,7 @@ enum {
     FOLLOW_RECORDS = 10,
     MAX_GAP_LINES = 20
 };
-enum { TOPIC_MAX_BYTES = 249, MAX_DIFFERENCE_LINES = 5, OUTPUT_BUFFER_BYTES = 64 << 10 };
+enum { MAX_DIFFERENCE_LINES = 5, OUTPUT_BUFFER_BYTES = 64 << 10 };
 
 /* The arguments, with each pattern replaced by its topics. */
 struct topic_names {
@@ -78,7 +79,7 @@ void topic_print_notice(const char *text)
  * the whole name takes precedence. */
 static bool names_partition(const struct options *o, const char *name, const char *topic)
 {
-    if (name[strlen(topic)] != '-' || strlen(name) > TOPIC_MAX_BYTES) {
+    if (name[strlen(topic)] != '-' || strlen(name) > TOPIC_NAME_MAX_BYTES) {
         return true;
     }
     return record_options_of(o)->partition == NULL && !o->target.auto_creates &&
