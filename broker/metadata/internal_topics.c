@@ -12,7 +12,7 @@ const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
      .contents = "committed offsets",
      .partitions_setting = "offsets.topic.num.partitions",
      .replication_factor_setting = "offsets.topic.replication.factor",
-     .configs = {{"cleanup.policy", .value = "compact"},
+     .configs = {{.name = "cleanup.policy"},
                  {"compression.type", .value = "producer"},
                  {"segment.bytes", .setting = "offsets.topic.segment.bytes"}}},
     {.type = COORDINATOR_TRANSACTION,
@@ -21,7 +21,7 @@ const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
      .contents = "transaction state",
      .partitions_setting = "transaction.state.log.num.partitions",
      .replication_factor_setting = "transaction.state.log.replication.factor",
-     .configs = {{"cleanup.policy", .value = "compact"},
+     .configs = {{.name = "cleanup.policy"},
                  {"compression.type", .value = "uncompressed"},
                  {"segment.bytes", .setting = "transaction.state.log.segment.bytes"},
                  {"unclean.leader.election.enable", .value = "false"},
@@ -32,12 +32,12 @@ const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
      .contents = "acknowledgements",
      .partitions_setting = "share.coordinator.state.topic.num.partitions",
      .replication_factor_setting = "share.coordinator.state.topic.replication.factor",
-     .configs = {{"cleanup.policy", .value = "delete"},
+     .configs = {{.name = "cleanup.policy"},
                  {"compression.type", .value = "producer"},
                  {"segment.bytes", .setting = "share.coordinator.state.topic.segment.bytes"},
                  {"min.insync.replicas", .setting = "share.coordinator.state.topic.min.isr"},
-                 {"retention.ms", .value = "-1"},
-                 {"retention.bytes", .value = "-1"}}},
+                 {.name = "retention.ms"},
+                 {.name = "retention.bytes"}}},
 };
 
 /* Unlike Kafka, this also keeps the cluster's defaults for retention.bytes, syncing and unclean
@@ -49,10 +49,10 @@ const struct internal_topic remote_log_metadata_topic = {
     .partitions_setting = "rlmm.config.remote.log.metadata.topic.num.partitions",
     .replication_factor_setting = "rlmm.config.remote.log.metadata.topic.replication.factor",
     .configs = {
-        {"cleanup.policy", .value = "delete"},
+        {.name = "cleanup.policy"},
         {"remote.storage.enable", .value = "false"},
         {"retention.ms", .setting = "rlmm.config.remote.log.metadata.topic.retention.ms"},
-        {"retention.bytes", .value = "-1"},
+        {.name = "retention.bytes"},
         {"flush.messages", .value = "1"},
         {"unclean.leader.election.enable", .value = "false"},
         {"min.insync.replicas", .setting = "rlmm.config.remote.log.metadata.topic.min.isr"}}};

@@ -9,7 +9,8 @@ struct image;
 enum coordinator_type { COORDINATOR_GROUP, COORDINATOR_TRANSACTION, COORDINATOR_SHARE };
 enum { INTERNAL_TOPIC_COUNT = 3, INTERNAL_TOPIC_CONFIGS_MAX = 7 };
 
-/* A topic config with which the topic is created: a fixed value, or that of a broker setting. */
+/* A topic config with which the topic is created: a fixed value, that of a broker setting, or else
+ * the safe value of common/wire/state_topic.h. */
 struct internal_topic_config {
     const char *name;
     const char *value;

@@ -8,6 +8,7 @@
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/create_topics.h"
+#include "common/wire/state_topic.h"
 
 enum { FAILURES_MAX = 1000, MESSAGE_MAX_BYTES = 1000 };
 /* This outlasts the request's own timeout_ms, after which the controller client responds. */
@@ -137,8 +138,9 @@ static void describe_internal_topic(struct pending_creation *topic,
         const struct internal_topic_config *config = &internal->configs[i];
         out->configs.items[i].name = wire_str(config->name);
         out->configs.items[i].value =
-            wire_str(config->value != NULL
-                         ? config->value
+            wire_str(config->value != NULL ? config->value
+                     : config->setting == NULL
+                         ? state_topic_safe_value(internal->name, config->name)
                          : arena_printf(&topic->arena, "%lld",
                                         (long long)settings_long(values, config->setting)));
         out->configs.count++;

@@ -28,6 +28,7 @@
 #include "common/wire/messages/partition_record.h"
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/messages/topic_record.h"
+#include "common/wire/state_topic.h"
 
 /* Clients, committed offsets and absent brokers may know epochs that no stray shows. */
 enum { EPOCH_GAP = 100000 };
@@ -111,8 +112,9 @@ static void add_configs(struct adoption *self, struct policy_topic *planned)
     struct image_config *changes =
         ITEMS_RESERVE(self->arena, planned->changes, INTERNAL_TOPIC_CONFIGS_MAX);
     for (int i = 0; i < INTERNAL_TOPIC_CONFIGS_MAX && configs[i].name != NULL; i++) {
-        const char *value = configs[i].value != NULL
-                                ? configs[i].value
+        const char *value = configs[i].value != NULL ? configs[i].value
+                            : configs[i].setting == NULL
+                                ? state_topic_safe_value(self->name, configs[i].name)
                                 : arena_printf(self->arena, "%" PRId64,
                                                settings_long(settings->values, configs[i].setting));
         changes[planned->changes.count++] = (struct image_config){configs[i].name, value};

@@ -8,9 +8,9 @@
 static void review_override(struct action_plan *plan, const struct effect *e,
                             enum cleanup_setting id)
 {
-    const struct state_topic *topic = state_topics_find(e->topic);
+    const struct state_topic *topic = state_topic_find(e->topic);
     if (topic != NULL &&
-        state_topics_is_unsafe(topic, id, e->removes_override ? NULL : e->new_value)) {
+        state_topic_is_unsafe(topic, id, e->removes_override ? NULL : e->new_value)) {
         plan->possible = false;
         text_format(plan->notice, "Cannot alter %s: %s %s could delete %s. The topic needs %s=%s.",
                     topic->name, e->removes_override ? "a broker's default" : "this", e->key,
@@ -22,9 +22,9 @@ static void review_default(struct action_plan *plan, const struct model *m, cons
                            enum cleanup_setting id)
 {
     FOR_EACH(t, m->topics, m->topic_count) {
-        const struct state_topic *topic = state_topics_find(t->name);
+        const struct state_topic *topic = state_topic_find(t->name);
         if (topic != NULL && (t->inherited_cleanup >> id & 1) != 0 &&
-            state_topics_is_unsafe(topic, id, e->new_value)) {
+            state_topic_is_unsafe(topic, id, e->new_value)) {
             plan->possible = false;
             text_format(plan->notice,
                         "Cannot alter %s: %s inherits it, and could lose %s. First run `barnabas "

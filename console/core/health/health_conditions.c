@@ -146,7 +146,7 @@ static int describe_unsafe_cleanup(const struct model *m, const struct model_rea
         if (!has_unsafe_cleanup(t) || count == MODEL_MAX_CAUSES_EACH) {
             continue;
         }
-        const struct state_topic *topic = state_topics_find(t->name);
+        const struct state_topic *topic = state_topic_find(t->name);
         struct model_cause *c = &out[count++];
         *c = (struct model_cause){r->id, r->severity, .since_ms = r->since_ms};
         text_add(c->what, "%s can lose %s", t->name, topic->contents);

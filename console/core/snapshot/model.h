@@ -17,6 +17,7 @@
 
 #include "common/base/uuid.h"
 #include "common/wire/kafka_constants.h"
+#include "common/wire/state_topic.h"
 #include "console/base/sentinels.h"
 #include "console/base/sparkline.h"
 #include "console/core/snapshot/field_row.h"
@@ -332,8 +333,6 @@ struct model_partition {
     struct sparkline recent_rates;     /* Of rate_milli. Empty while the topic is idle. */
     FACTS_ROOM(16);
 };
-
-enum cleanup_setting { CLEANUP_POLICY, CLEANUP_MS, CLEANUP_BYTES, CLEANUP_SETTINGS };
 
 /* The last lookup of a topic's newest record; read it with topic_usage_idle(). Its times are
  * recorded as numbers, because an age changes in each poll. */

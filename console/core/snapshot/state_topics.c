@@ -3,34 +3,6 @@
 #include "console/base/config_value.h"
 #include "console/core/snapshot/storage/tiering.h"
 
-const char *const cleanup_setting_names[CLEANUP_SETTINGS] = {"cleanup.policy", "retention.ms",
-                                                             "retention.bytes"};
-
-/* The last two are logs of changes, of which compaction would keep only the last for each key. */
-static const struct state_topic topics[] = {
-    {"__consumer_offsets", "committed offsets", {"compact"}},
-    {"__transaction_state", "the state of transactions", {"compact"}},
-    {"__share_group_state", "the progress of share groups", {"delete", "-1", "-1"}},
-    {TIERING_METADATA_TOPIC, "the metadata of remote segments", {"delete", "-1", "-1"}},
-};
-
-const struct state_topic *state_topics_find(const char *name)
-{
-    return ARRAY_FIND(topic, topics, ARRAY_LENGTH(topics), str_equal(topic->name, name));
-}
-
-bool state_topics_is_unsafe(const struct state_topic *topic, enum cleanup_setting id,
-                            const char *value)
-{
-    const char *safe = topic->safe_values[id];
-    if (safe == NULL || value == NULL) {
-        return safe != NULL;
-    }
-    return id == CLEANUP_POLICY
-               ? strstr(value, str_equal(safe, "compact") ? "delete" : "compact") != NULL
-               : strtoll(value, NULL, 10) >= 0;
-}
-
 bool state_topics_needs_cleanup(const struct model *m, const struct model_topic *t)
 {
     return t->internal || model_find_topic(m, TIERING_METADATA_TOPIC) != NULL;
@@ -64,10 +36,10 @@ static bool is_distant_limit(const struct model *m, const struct model_topic *t,
 
 int state_topics_find_unsafe(const struct model *m, const struct model_topic *t)
 {
-    const struct state_topic *topic = t->internal ? state_topics_find(t->name) : NULL;
+    const struct state_topic *topic = t->internal ? state_topic_find(t->name) : NULL;
     int unsafe = 0;
     for (enum cleanup_setting id = 0; topic != NULL && id < CLEANUP_SETTINGS; id++) {
-        if (!state_topics_is_unsafe(topic, id, t->cleanup[id])) {
+        if (!state_topic_is_unsafe(topic, id, t->cleanup[id])) {
             continue;
         }
         if (t->cleanup[id] == NULL) { /* A recording has the result, but not the values. */

@@ -185,7 +185,7 @@ static void complete_config(struct planner *pl, struct apply_row data, int repli
 
 static void plan_creation(struct planner *pl, const struct manifest_topic *w)
 {
-    if (state_topics_find(w->name) != NULL) {
+    if (state_topic_find(w->name) != NULL) {
         refuse(pl, name_topic(pl, w->name), w->line,
                "the brokers create this internal topic on first use");
         return;
