@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "broker/security/sasl_plain.h"
-#include "common/sasl/scram.h"
+#include "common/base/base64.h"
 
 enum { CREDENTIALS_MAX_BYTES = 4096 };
 
@@ -17,9 +17,9 @@ const char *metrics_login_check(const struct jaas *users, const char *header, ch
     const char *encoded = header + strlen(scheme);
     encoded += strspn(encoded, " ");
     char user[CREDENTIALS_MAX_BYTES + 1];
-    size_t size = scram_decode_base64(
-        (struct slice){.data = (const uint8_t *)encoded, .size = strlen(encoded)}, (uint8_t *)user,
-        CREDENTIALS_MAX_BYTES);
+    size_t size =
+        base64_decode((struct slice){.data = (const uint8_t *)encoded, .size = strlen(encoded)},
+                      (uint8_t *)user, CREDENTIALS_MAX_BYTES);
     user[size] = '\0';
     char *colon = strchr(user, ':');
     const char *failure = "the credentials are not USER:PASSWORD in base64";

@@ -1,7 +1,7 @@
 #include "broker/config/azure_settings.h"
 
 #include "broker/config/store_values.h"
-#include "common/sasl/scram.h"
+#include "common/base/base64.h"
 
 #define CONNECTION_STRING "rsm.config.storage.azure.connection.string"
 
@@ -110,7 +110,7 @@ static void parse_credentials(struct parser *p, struct azure_config *out)
     if (key != NULL) {
         struct slice encoded = {.data = (const uint8_t *)key, .size = strlen(key)};
         out->secret_setting = setting_of(p, KEY);
-        out->key_size = scram_decode_base64(encoded, out->key, sizeof out->key);
+        out->key_size = base64_decode(encoded, out->key, sizeof out->key);
         require(p, out->key_size > 0, out->secret_setting,
                 "the account key is not valid base64: copy it from the account's access keys");
     } else if (token != NULL) {

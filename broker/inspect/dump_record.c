@@ -5,8 +5,8 @@
 #include "broker/config/broker_config.h"
 #include "broker/inspect/dump_internal.h"
 #include "broker/metadata/stored_tables.h"
+#include "common/base/base64.h"
 #include "common/base/utf8.h"
-#include "common/sasl/scram.h"
 #include "common/wire/json.h"
 #include "common/wire/kafka_constants.h"
 #include "common/wire/messages/config_record.h"
@@ -104,7 +104,7 @@ static struct message decode(const struct wire_message *schema, int64_t version,
 static void append_base64(UNUSED const char *name, struct wire_bytes value, struct bytes *out)
 {
     bytes_printf(out, "\"");
-    scram_append_base64(out, value.data, (size_t)value.size);
+    base64_append(out, value.data, (size_t)value.size);
     bytes_printf(out, "\"");
 }
 

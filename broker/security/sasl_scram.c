@@ -9,6 +9,7 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/security/principal.h"
 #include "broker/security/sasl_server_internal.h"
+#include "common/base/base64.h"
 #include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 
@@ -90,7 +91,7 @@ static void derive_token_keys(struct sasl_exchange *exchange)
     struct scram_state *scram = exchange->state;
     LOCAL_BYTES(password);
     uint8_t salted_password[SCRAM_KEY_BYTES];
-    scram_append_base64(&password, scram->token_hmac, sizeof scram->token_hmac);
+    base64_append(&password, scram->token_hmac, sizeof scram->token_hmac);
     scram_salt_password(
         exchange->mechanism, (const char *)password.data,
         (struct slice){NULL, (const uint8_t *)scram->token_id, strlen(scram->token_id)},
@@ -116,8 +117,7 @@ static enum sasl_outcome scram_first_step(struct sasl_exchange *exchange,
     const char *comma = strchr(message, ',');
     comma = comma != NULL ? strchr(comma + 1, ',') : NULL;
     if (comma != NULL) {
-        scram_append_base64(&scram->channel_binding, (const uint8_t *)message,
-                            (size_t)(comma + 1 - message));
+        base64_append(&scram->channel_binding, message, (size_t)(comma + 1 - message));
     }
     char *rest = message;
     const char *authorization_id = sasl_take_gs2_header(&rest);
@@ -148,9 +148,9 @@ static enum sasl_outcome scram_first_step(struct sasl_exchange *exchange,
     }
     scram->client_nonce_size = strlen(nonce);
     bytes_printf(&scram->nonce, "%s", nonce);
-    scram_append_base64(&scram->nonce, context->nonce, sizeof context->nonce);
+    base64_append(&scram->nonce, context->nonce, sizeof context->nonce);
     bytes_printf(&exchange->reply, "r=%s,s=", (const char *)scram->nonce.data);
-    scram_append_base64(&exchange->reply, credential.salt.data, (size_t)credential.salt.size);
+    base64_append(&exchange->reply, credential.salt.data, (size_t)credential.salt.size);
     bytes_printf(&exchange->reply, ",i=%d", credential.iterations);
     bytes_printf(&scram->auth_message, "%s,", (const char *)exchange->reply.data);
     return SASL_CONTINUE;
@@ -176,8 +176,8 @@ static enum sasl_outcome scram_final_step(struct sasl_exchange *exchange,
     uint8_t key[SCRAM_KEY_BYTES];
     char *proof = strrchr(message, ',');
     if (proof == NULL || strncmp(proof, ",p=", 3) != 0 ||
-        scram_decode_base64((struct slice){NULL, (uint8_t *)proof + 3, strlen(proof + 3)}, key,
-                            size) != size) {
+        base64_decode((struct slice){NULL, (uint8_t *)proof + 3, strlen(proof + 3)}, key, size) !=
+            size) {
         return sasl_reject_message(exchange,
                                    "the client-final message has no valid proof attribute");
     }
@@ -214,7 +214,7 @@ static enum sasl_outcome scram_final_step(struct sasl_exchange *exchange,
     exchange->password.is_set = !exchange->is_from_token;
     memcpy(exchange->password.stored_key_prefix, credential.stored_key.data, SASL_KEY_PREFIX_BYTES);
     bytes_printf(&exchange->reply, "v=");
-    scram_append_base64(&exchange->reply, digest, size);
+    base64_append(&exchange->reply, digest, size);
     return SASL_SUCCESS;
 }
 

@@ -7,6 +7,7 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/security/own_login.h"
 #include "broker/server/server_internal.h"
+#include "common/base/base64.h"
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"
 #include "common/sasl/secret_text.h"
@@ -43,7 +44,7 @@ static bool split_fields(char *rest, const char *values[FIELDS])
 static struct wire_bytes decode_field(const char *text, uint8_t *to, size_t capacity)
 {
     struct slice encoded = {.data = (const uint8_t *)text, .size = strlen(text)};
-    return (struct wire_bytes){to, (int32_t)scram_decode_base64(encoded, to, capacity)};
+    return (struct wire_bytes){to, (int32_t)base64_decode(encoded, to, capacity)};
 }
 
 /* Kafka lacks this form. Unlike a salted password, the two keys do not suffice to log in. */

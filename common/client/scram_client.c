@@ -10,8 +10,8 @@
 #include "common/client/scram_client.h"
 
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
 
+#include "common/base/base64.h"
 #include "common/client/sasl_client.h"
 #include "common/client/sasl_client_internal.h"
 
@@ -70,7 +70,7 @@ static void append_proof(struct scram *s, struct bytes *reply)
     scram_derive_keys(mechanism, s->login->salted_password, &keys);
     scram_mask(mechanism, keys.stored, &s->auth_message, keys.client);
     bytes_printf(reply, ",p=");
-    scram_append_base64(reply, keys.client, scram_key_size(mechanism));
+    base64_append(reply, keys.client, scram_key_size(mechanism));
     scram_hmac(mechanism, keys.server, s->auth_message.data, s->auth_message.size, s->signature);
     explicit_bzero(&keys, sizeof keys);
 }
@@ -79,7 +79,9 @@ static enum client_sasl_step write_client_first(struct scram *s, struct bytes *r
 {
     uint8_t raw[NONCE_BYTES];
     s->login->random(s->login->random_ctx, raw, sizeof raw);
-    EVP_EncodeBlock((unsigned char *)s->nonce, raw, sizeof raw);
+    LOCAL_BYTES(nonce);
+    base64_append(&nonce, raw, sizeof raw);
+    snprintf(s->nonce, sizeof s->nonce, "%s", (const char *)nonce.data);
     bytes_printf(&s->auth_message, "n=");
     for (const char *c = s->login->user; *c != '\0'; c++) {
         if (*c == ',' || *c == '=') {
@@ -108,7 +110,7 @@ static enum client_sasl_step write_client_final(struct scram *s, struct slice ch
     if (nonce.size <= NONCE_CHARS || memcmp(nonce.data, s->nonce, NONCE_CHARS) != 0) {
         return fail(why, "the broker's nonce does not extend the client nonce");
     }
-    size_t salt_size = scram_decode_base64(salt_text, salt, sizeof salt);
+    size_t salt_size = base64_decode(salt_text, salt, sizeof salt);
     int iterations = parse_number(iterations_text);
     if (salt_size == 0) {
         return fail(why, "the broker's salt is malformed");
@@ -138,7 +140,7 @@ static enum client_sasl_step verify_server_final(const struct scram *s, struct s
     size_t size = scram_key_size(s->login->mechanism);
     uint8_t signature[SCRAM_KEY_BYTES];
     if (!scram_parse_attribute(&challenge, 'v', &text) ||
-        scram_decode_base64(text, signature, sizeof signature) != size ||
+        base64_decode(text, signature, sizeof signature) != size ||
         CRYPTO_memcmp(signature, s->signature, size) != 0) {
         return fail(why, "invalid server signature: the broker's identity could not be verified");
     }

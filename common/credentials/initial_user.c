@@ -1,5 +1,6 @@
 #include "common/credentials/initial_user.h"
 
+#include "common/base/base64.h"
 #include "common/sasl/scram.h"
 
 const char *initial_user_format(enum sasl_mechanism mechanism, const char *user,
@@ -12,13 +13,13 @@ const char *initial_user_format(enum sasl_mechanism mechanism, const char *user,
     scram_salt_password(mechanism, password, salt, SCRAM_MIN_ITERATIONS, salted);
     bytes_printf(&text, "%s=[name=%s%s%s,iterations=%d,salt=\"", sasl_mechanism_name(mechanism),
                  quote, user, quote, SCRAM_MIN_ITERATIONS);
-    scram_append_base64(&text, salt.data, salt.size);
+    base64_append(&text, salt.data, salt.size);
     struct scram_keys keys;
     scram_derive_keys(mechanism, salted, &keys);
     bytes_printf(&text, "\",storedkey=\"");
-    scram_append_base64(&text, keys.stored, scram_key_size(mechanism));
+    base64_append(&text, keys.stored, scram_key_size(mechanism));
     bytes_printf(&text, "\",serverkey=\"");
-    scram_append_base64(&text, keys.server, scram_key_size(mechanism));
+    base64_append(&text, keys.server, scram_key_size(mechanism));
     bytes_printf(&text, "\"]");
     return arena_strdup(arena, (const char *)text.data);
 }

@@ -56,12 +56,6 @@ void scram_mask(enum sasl_mechanism mechanism, const uint8_t *stored_key,
     explicit_bzero(signature, sizeof signature);
 }
 
-void scram_append_base64(struct bytes *to, const uint8_t *data, size_t size)
-{
-    EVP_EncodeBlock(bytes_extend(to, (size + 2) / 3 * 4 + 1), data, (int)size);
-    to->size--;
-}
-
 bool scram_parse_attribute(struct slice *from, char key, struct slice *value)
 {
     if (from->size < 2 || from->data[0] != (uint8_t)key || from->data[1] != '=') {
@@ -74,20 +68,4 @@ bool scram_parse_attribute(struct slice *from, char key, struct slice *value)
     from->data += used;
     from->size -= used;
     return true;
-}
-
-size_t scram_decode_base64(struct slice text, uint8_t *to, size_t capacity)
-{
-    uint8_t all[SCRAM_MESSAGE_BYTES];
-    if (text.size == 0 || text.size % 4 != 0 || text.size > sizeof all) {
-        return 0;
-    }
-    int size = EVP_DecodeBlock(all, text.data, (int)text.size);
-    size -= text.data[text.size - 1] == '=';
-    size -= text.data[text.size - 2] == '=';
-    if (size <= 0 || (size_t)size > capacity) {
-        return 0;
-    }
-    memcpy(to, all, (size_t)size);
-    return (size_t)size;
 }

@@ -41,7 +41,3 @@ void scram_mask(enum sasl_mechanism mechanism, const uint8_t *stored_key,
 
 /* Consumes one "K=VALUE" attribute and its trailing comma. Returns false if the key differs. */
 bool scram_parse_attribute(struct slice *from, char key, struct slice *value);
-/* Returns the decoded size, or 0 if `text` is not base64 or the result exceeds `capacity`. */
-size_t scram_decode_base64(struct slice text, uint8_t *to, size_t capacity);
-/* Appends base64 text. A NUL follows it, as with bytes_printf(). */
-void scram_append_base64(struct bytes *to, const uint8_t *data, size_t size);

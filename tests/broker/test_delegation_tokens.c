@@ -4,9 +4,9 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
+#include "common/base/base64.h"
 #include "common/client/sasl_client.h"
 #include "common/sasl/delegation_token.h"
-#include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/block_principal.h"
 #include "common/wire/messages/create_acls.h"
@@ -180,7 +180,7 @@ static const struct describe_delegation_token_response *describe(struct raw_conn
 static const char *password_of(token *k)
 {
     struct bytes text = {0};
-    scram_append_base64(&text, k->hmac.data, (size_t)k->hmac.size);
+    base64_append(&text, k->hmac.data, (size_t)k->hmac.size);
     const char *password = arena_strdup(&arena, (const char *)text.data);
     bytes_free(&text);
     return password;

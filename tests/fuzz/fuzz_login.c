@@ -6,6 +6,7 @@
  * cannot contain a password, but two operations send one. */
 #include "broker/connections/client_connection.h"
 #include "broker/server/server_internal.h"
+#include "common/base/base64.h"
 #include "common/sasl/scram.h"
 #include "common/wire/messages/alter_user_scram_credentials.h"
 #include "common/wire/messages/sasl_authenticate.h"
@@ -135,7 +136,7 @@ static void send_scram_proof(uint8_t argument)
     keys.client[argument / 2 % 32] ^= is_wrong;
     login.has_sent_password[CAT] |= !is_wrong;
     bytes_printf(&final, ",p=");
-    scram_append_base64(&final, keys.client, sizeof salted_password);
+    base64_append(&final, keys.client, sizeof salted_password);
     send_message(argument, final.data, final.size);
 }
 

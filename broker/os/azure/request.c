@@ -6,6 +6,7 @@
 
 #include "broker/os/azure/azure_identity.h"
 #include "common/aws/signature.h"
+#include "common/base/base64.h"
 #include "common/base/http_text.h"
 
 #define API_VERSION      "2021-12-02"
@@ -85,10 +86,10 @@ static const char *sign_with_key(const struct azure_config *config, const struct
         append_parameters(&text, x->request->query);
     }
     uint8_t digest[SHA256_DIGEST_LENGTH] = {0};
-    char encoded[2 * sizeof digest];
     HMAC(EVP_sha256(), config->key, (int)config->key_size, text.data, text.size, digest, NULL);
-    EVP_EncodeBlock((uint8_t *)encoded, digest, sizeof digest);
-    return arena_printf(x->arena, " SharedKey %s:%s", config->account, encoded);
+    LOCAL_BYTES(encoded);
+    base64_append(&encoded, digest, sizeof digest);
+    return arena_printf(x->arena, " SharedKey %s:%s", config->account, encoded.data);
 }
 
 static const char *add_query(const char *url, const char *query, struct arena *arena)

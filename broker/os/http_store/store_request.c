@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 #include <time.h>
 
+#include "common/base/base64.h"
 #include "common/base/http_failure.h"
 
 enum {
@@ -226,9 +227,9 @@ static enum err compute_md5(struct store_exchange *x, struct err_text *text)
         err_set(text, "OpenSSL has no MD5 for the upload's checksum; enable its default provider");
         return ERR_UNSUPPORTED;
     }
-    char *encoded = arena_alloc(x->arena, 2 * size);
-    EVP_EncodeBlock((uint8_t *)encoded, digest, (int)size);
-    x->content_md5 = encoded;
+    LOCAL_BYTES(encoded);
+    base64_append(&encoded, digest, size);
+    x->content_md5 = arena_strdup(x->arena, (const char *)encoded.data);
     return ERR_NONE;
 }
 

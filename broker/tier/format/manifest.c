@@ -5,9 +5,9 @@
 #include "broker/tier/format/manifest.h"
 
 #include <jansson.h>
-#include <openssl/evp.h>
 #include <zstd.h>
 
+#include "common/base/base64.h"
 #include "common/base/printable.h"
 
 /* The plug-in rejects unknown fields anywhere in a manifest, except within this object, which it
@@ -95,37 +95,20 @@ static const char *get_string(const json_t *object, const char *name)
     return value != NULL ? value : "";
 }
 
-/* Decodes padded base64 into the empty `out`. Returns false if the result would be empty. */
-static bool decode_base64(const char *encoded, struct bytes *out)
-{
-    int length = (int)strlen(encoded);
-    int size = 0;
-    int rest = 0;
-    uint8_t *to = bytes_extend(out, (size_t)length + 1);
-    EVP_ENCODE_CTX *decoder = EVP_ENCODE_CTX_new();
-    ASSERT(decoder != NULL);
-    EVP_DecodeInit(decoder);
-    bool valid = EVP_DecodeUpdate(decoder, to, &size, (const uint8_t *)encoded, length) >= 0 &&
-                 EVP_DecodeFinal(decoder, to + size, &rest) == 1;
-    EVP_ENCODE_CTX_free(decoder);
-    out->size = valid ? (size_t)size + (size_t)rest : 0;
-    return out->size > 0;
-}
-
 static enum err parse_encryption(const json_t *encryption, struct remote_manifest *manifest,
                                  struct manifest_wrapped_key *wrapped, struct err_text *text)
 {
     const char *data_key = get_string(encryption, "dataKey");
     size_t id_size = strcspn(data_key, ":");
     if (data_key[id_size] != ':' || id_size >= sizeof wrapped->key_pair_id ||
-        !decode_base64(data_key + id_size + 1, &wrapped->secret)) {
+        !base64_append_decoded(&wrapped->secret, data_key + id_size + 1)) {
         return invalid_field("dataKey", text);
     }
     snprintf(wrapped->key_pair_id, id_size + 1, "%s", data_key);
     printable_replace(wrapped->key_pair_id);
     LOCAL_BYTES(aad);
-    bool valid =
-        decode_base64(get_string(encryption, "aad"), &aad) && aad.size == sizeof manifest->key.aad;
+    bool valid = base64_append_decoded(&aad, get_string(encryption, "aad")) &&
+                 aad.size == sizeof manifest->key.aad;
     if (valid) {
         memcpy(manifest->key.aad, aad.data, aad.size);
     }
@@ -190,7 +173,7 @@ static enum err parse_variable_chunks(const json_t *chunks, struct remote_manife
     LOCAL_BYTES(frame);
     size_t capacity = 9 + 4 * (size_t)manifest_chunk_count(manifest);
     AUTO_FREE uint8_t *sizes = mem_alloc(capacity);
-    bool valid = decode_base64(get_string(chunks, "transformedChunks"), &frame);
+    bool valid = base64_append_decoded(&frame, get_string(chunks, "transformedChunks"));
     size_t size = valid ? ZSTD_decompress(sizes, capacity, frame.data, frame.size) : 0;
     valid = valid && !ZSTD_isError(size) && decode_chunk_sizes(wire_in_of(sizes, size), manifest);
     return valid ? ERR_NONE : invalid_field("transformedChunks", text);
@@ -290,9 +273,9 @@ enum err remote_manifest_parse(const void *data, size_t size, struct remote_mani
 /* Returns `prefix` followed by the base64 form of `data`. */
 static json_t *base64_string(const char *prefix, const uint8_t *data, size_t size)
 {
-    AUTO_FREE uint8_t *encoded = mem_alloc(size * 2 + 4);
-    EVP_EncodeBlock(encoded, data, (int)size);
-    return json_sprintf("%s%s%s", prefix, prefix[0] != '\0' ? ":" : "", encoded);
+    LOCAL_BYTES(encoded);
+    base64_append(&encoded, data, size);
+    return json_sprintf("%s%s%s", prefix, prefix[0] != '\0' ? ":" : "", encoded.data);
 }
 
 /* No broker needs these fields, but they let a tool rebuild lost metadata from the objects. */

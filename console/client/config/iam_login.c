@@ -16,12 +16,12 @@
 #include <uv.h>
 
 #include "common/aws/signature.h"
+#include "common/base/base64.h"
 #include "common/base/thread.h"
 #include "common/base/version.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
 #include "common/libraries/libcurl.h"
-#include "common/sasl/scram.h"
 #include "common/secrets/read_file.h"
 #include "console/base/clock.h"
 
@@ -207,10 +207,7 @@ void iam_login_sign(const struct credentials *credentials, const char *region, c
     if (host == NULL) { /* The token is the URL in base64url, without padding. */
         const char *url = arena_printf(&arena, "https://%s/?%s", signed_host, query);
         LOCAL_BYTES(token);
-        scram_append_base64(&token, (const uint8_t *)url, strlen(url));
-        for (uint8_t *c = token.data; *c != '\0'; c++) {
-            *c = *c == '+' ? '-' : *c == '/' ? '_' : *c == '=' ? '\0' : *c;
-        }
+        base64_append_url_safe(&token, url, strlen(url));
         bytes_printf(out, "n,,\1auth=Bearer %s\1\1", (const char *)token.data);
         return;
     }

@@ -5,7 +5,6 @@
  * characters. input_decoder.h decodes them; $ESCDELAY replaces its delay for Esc.
  * Failure modes: no terminal (the error suggests a command); unknown TERM (a fallback is used); the
  * terminal disconnects (SCREEN_GONE); the terminal stops reading (frames are skipped). */
-#include "common/sasl/scram.h"
 #include "console/core/term/screen.h"
 
 #include <curses.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "common/base/base64.h"
 #include "console/core/term/background.h"
 #include "console/core/term/key_bindings.h"
 #include "console/core/term/tty.h"
@@ -518,7 +518,7 @@ bool screen_copy(struct screen *s, const char *text)
         return s->tty == NULL;
     }
     bytes_printf(&sequence, "\033]52;c;");
-    scram_append_base64(&sequence, (const uint8_t *)text, strlen(text));
+    base64_append(&sequence, text, strlen(text));
     /* End the escape sequence. The length 3 includes the NUL that tty_put() needs. */
     bytes_append(&sequence, "\033\\", 3);
     tty_put(s->tty, (const char *)sequence.data);

@@ -2,11 +2,10 @@
 
 #include <jansson.h>
 #include <libgen.h>
-#include <openssl/evp.h>
 #include <unistd.h>
 
+#include "common/base/base64.h"
 #include "common/base/node_files.h"
-#include "common/sasl/scram.h"
 #include "common/secrets/protected_path.h"
 #include "common/secrets/read_file.h"
 #include "common/secrets/write_file.h"
@@ -75,8 +74,7 @@ enum err cluster_files_write(struct cluster_dir *dir, struct err_text *text)
     FOR_EACH(file, dir->files, dir->file_count) {
         LOCAL_BYTES(encoded); /* An edited file need not be UTF-8. */
         if (file->contents != NULL) {
-            scram_append_base64(&encoded, (const uint8_t *)file->contents,
-                                strlen(file->contents) + 1);
+            base64_append(&encoded, file->contents, strlen(file->contents) + 1);
         }
         json_array_append_new(entries, json_pack("[s b s?]", file->path + strlen(dir->path) + 1,
                                                  file->is_secret, encoded.data));
@@ -110,7 +108,7 @@ static bool decode_entry(struct cluster_dir *dir, json_t *entry, struct cluster_
                             .size = json_string_length(contents)};
     uint8_t *decoded = arena_alloc(&dir->arena, encoded.size + 1);
     out->contents = (const char *)decoded;
-    return EVP_DecodeBlock(decoded, encoded.data, (int)encoded.size) > 0;
+    return base64_decode(encoded, decoded, encoded.size) > 0;
 }
 
 enum err cluster_files_recover(struct cluster_dir *dir, struct err_text *text)

@@ -2,8 +2,8 @@
 
 #include <jansson.h>
 
+#include "common/base/base64.h"
 #include "common/base/node_files.h"
-#include "common/sasl/scram.h"
 #include "console/features/provision/random_text.h"
 
 #define REVISION_KEY "revision"
@@ -73,7 +73,7 @@ static const char *describe_unsupported(const struct cluster_dir *dir)
 static json_t *encode_file(const char *contents)
 {
     LOCAL_BYTES(encoded);
-    scram_append_base64(&encoded, (const uint8_t *)contents, strlen(contents));
+    base64_append(&encoded, contents, strlen(contents));
     return json_stringn(encoded.size > 0 ? (const char *)encoded.data : "", encoded.size);
 }
 

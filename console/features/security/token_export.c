@@ -1,3 +1,4 @@
+#include "common/base/base64.h"
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
 #include "console/base/json_strings.h"
@@ -19,7 +20,7 @@ static void read_password(const struct options *o, const char *id, struct bytes 
     if (tokens->result.error != ERR_NONE) {
         err_set(why, "%s", tokens->result.message);
     } else if (token != NULL && token->hmac.size > 0 && token->hmac.size <= SCRAM_SALT_BYTES) {
-        scram_append_base64(password, token->hmac.data, (size_t)token->hmac.size);
+        base64_append(password, token->hmac.data, (size_t)token->hmac.size);
     } else {
         tokens_describe_absence(tokens->result.code, id, why);
     }

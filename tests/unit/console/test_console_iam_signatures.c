@@ -8,7 +8,7 @@
 
 #include <time.h>
 
-#include "common/sasl/scram.h"
+#include "common/base/base64.h"
 #include "console/client/config/iam_login.h"
 #include "tests/support/test_main.h"
 
@@ -32,8 +32,7 @@ static void expect(const struct credentials *credentials, const char *region, co
             bytes_append(&token, *c == '-' ? "+" : *c == '_' ? "/" : c, 1);
         }
         bytes_append(&token, "===", (4 - token.size % 4) % 4);
-        scram_decode_base64((struct slice){NULL, token.data, token.size}, (uint8_t *)text,
-                            sizeof text);
+        base64_decode((struct slice){NULL, token.data, token.size}, (uint8_t *)text, sizeof text);
     }
     assert_non_null(strstr(text, signature));
 }

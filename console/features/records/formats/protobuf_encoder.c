@@ -1,8 +1,8 @@
 #include "console/features/records/formats/protobuf_encoder.h"
 
 #include <math.h>
-#include <openssl/evp.h>
 
+#include "common/base/base64.h"
 #include "console/features/records/formats/json_input.h"
 #include "console/features/records/formats/protobuf_json.h"
 #include "console/features/records/formats/schema_format.h"
@@ -84,9 +84,8 @@ static bool read_base64(struct encoder *e, const json_t *json, struct wire_bytes
         *at = *at == '-' ? '+' : *at == '_' ? '/' : *at;
     }
     uint8_t *data = arena_alloc(e->in.arena, size + 3);
-    int decoded = EVP_DecodeBlock(data, (const uint8_t *)padded, (int)strlen(padded));
-    ASSERT(decoded >= 0);
-    *out = (struct wire_bytes){data, (int32_t)(size * 3 / 4)};
+    struct slice encoded = {.data = (const uint8_t *)padded, .size = strlen(padded)};
+    *out = (struct wire_bytes){data, (int32_t)base64_decode(encoded, data, size)};
     return true;
 }
 

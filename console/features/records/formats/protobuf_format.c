@@ -1,8 +1,8 @@
 #include "console/features/records/formats/protobuf_format.h"
 
-#include <openssl/evp.h>
 #include <unistd.h>
 
+#include "common/base/base64.h"
 #include "common/secrets/read_file.h"
 #include "console/features/records/formats/protobuf_encoder.h"
 #include "console/features/records/formats/protobuf_json.h"
@@ -59,14 +59,12 @@ static bool is_descriptor(const char *text)
 static bool add_descriptor(struct bytes *set, const char *name, const char *base64)
 {
     LOCAL_BYTES(file);
-    size_t length = strlen(base64);
-    int size = EVP_DecodeBlock(bytes_extend(&file, length), (const uint8_t *)base64, (int)length);
-    if (size >= 0) {
-        file.size = (size_t)(size - (base64[length - 1] == '=') - (base64[length - 2] == '='));
-        put_field_1(&file, name, strlen(name));
-        put_field_1(set, file.data, file.size);
+    if (!base64_append_decoded(&file, base64)) {
+        return false;
     }
-    return size >= 0;
+    put_field_1(&file, name, strlen(name));
+    put_field_1(set, file.data, file.size);
+    return true;
 }
 
 /* Waits for protoc, if it was started, and builds the pool. */

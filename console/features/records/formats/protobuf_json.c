@@ -3,7 +3,7 @@
 #include <float.h>
 #include <math.h>
 
-#include "common/sasl/scram.h"
+#include "common/base/base64.h"
 #include "console/features/records/formats/avro_logical.h"
 #include "console/features/records/formats/json_text.h"
 #include "console/features/records/protobuf/protobuf_pool.h"
@@ -139,7 +139,7 @@ static void put_value(struct decoder *d, const struct protobuf_field *field,
         break;
     case PROTOBUF_BYTES:
         put(d, "\"");
-        scram_append_base64(d->out, value.bytes.data, (size_t)value.bytes.size);
+        base64_append(d->out, value.bytes.data, (size_t)value.bytes.size);
         put(d, "\"");
         break;
     case PROTOBUF_ENUM:
