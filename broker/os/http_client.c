@@ -1,8 +1,6 @@
 /* Implements broker/env/http.h with libcurl.
  *
- * Each thread keeps one multi handle, which holds its open connections, until the thread ends. The
- * multi interface is used because curl_easy_perform() checks for cancellation only once a second.
- */
+ * Each thread keeps one multi handle, which holds its open connections, until the thread ends. */
 #include <netdb.h>
 #include <time.h>
 
@@ -98,17 +96,10 @@ void os_http_close_connections(void)
     }
 }
 
-static int get_status(CURL *curl)
-{
-    long status = 0;
-    LIBCURL_GETINFO(curl, CURLINFO_RESPONSE_CODE, &status);
-    return (int)status;
-}
-
 static size_t on_data(char *data, size_t item_bytes, size_t count, void *ctx)
 {
     struct transfer *transfer = ctx;
-    bool is_success = get_status(transfer->curl) / 100 == 2;
+    bool is_success = http_request_status(transfer->curl) / 100 == 2;
     size_t limit = is_success ? transfer->request->max_response_bytes
                               : sizeof transfer->response->error_body - 1;
     size_t room = limit > transfer->received_bytes ? limit - transfer->received_bytes : 0;
@@ -194,25 +185,9 @@ static void set_options(struct transfer *transfer)
     }
 }
 
-static CURLcode perform(const struct transfer *transfer)
+static bool is_cancelled(const void *request)
 {
-    CURLM *multi = thread_connections;
-    CURLcode code = CURLE_ABORTED_BY_CALLBACK;
-    CURLMcode state = libcurl()->curl_multi_add_handle(multi, transfer->curl);
-    while (state == CURLM_OK && !http_is_cancelled(transfer->request)) {
-        int count = 0;
-        state = libcurl()->curl_multi_perform(multi, &count);
-        const CURLMsg *done = libcurl()->curl_multi_info_read(multi, &count);
-        if (done != NULL) {
-            code = done->data.result;
-            break;
-        }
-        if (state == CURLM_OK) {
-            state = libcurl()->curl_multi_poll(multi, NULL, 0, HTTP_CANCEL_POLL_MS, NULL);
-        }
-    }
-    libcurl()->curl_multi_remove_handle(multi, transfer->curl);
-    return state == CURLM_OK ? code : CURLE_FAILED_INIT;
+    return http_is_cancelled(request);
 }
 
 static enum err send_request(struct env_fs *fs, const struct http_request *request,
@@ -243,8 +218,10 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
     struct curl_slist *headers = nullptr;
     enum err refusal = http_request_set_headers(transfer.curl, request->headers, &headers, text);
     set_options(&transfer);
-    CURLcode code = refusal == ERR_NONE ? perform(&transfer) : CURLE_OK;
-    response->status = get_status(transfer.curl);
+    CURLcode code = refusal == ERR_NONE
+                        ? http_request_run(thread_connections, transfer.curl, is_cancelled, request)
+                        : CURLE_OK;
+    response->status = http_request_status(transfer.curl);
     libcurl()->curl_easy_cleanup(transfer.curl);
     libcurl()->curl_slist_free_all(headers);
     if (code == CURLE_PEER_FAILED_VERIFICATION || thread_stores.identity.size > 0) {

@@ -8,7 +8,7 @@
 #include "common/libraries/libcurl.h"
 #include "common/net/tls_host.h"
 
-enum { MAX_RESPONSE_BYTES = 256 << 10 };
+enum { MAX_RESPONSE_BYTES = 256 << 10, CANCEL_POLL_MS = 50 };
 
 CURL *http_request_new(long timeout_ms)
 {
@@ -150,10 +150,37 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
     return body->size > MAX_RESPONSE_BYTES ? 0 : size * count;
 }
 
-static int on_progress(void *cancelled, UNUSED curl_off_t to_receive, UNUSED curl_off_t received,
-                       UNUSED curl_off_t to_send, UNUSED curl_off_t sent)
+CURLcode http_request_run(CURLM *connections, CURL *request, bool (*is_cancelled)(const void *ctx),
+                          const void *ctx)
 {
-    return *(_Atomic bool *)cancelled;
+    CURLcode code = CURLE_ABORTED_BY_CALLBACK;
+    CURLMcode state = libcurl()->curl_multi_add_handle(connections, request);
+    while (state == CURLM_OK && !is_cancelled(ctx)) {
+        int count = 0;
+        state = libcurl()->curl_multi_perform(connections, &count);
+        const CURLMsg *done = libcurl()->curl_multi_info_read(connections, &count);
+        if (done != NULL) {
+            code = done->data.result;
+            break;
+        }
+        if (state == CURLM_OK) {
+            state = libcurl()->curl_multi_poll(connections, NULL, 0, CANCEL_POLL_MS, NULL);
+        }
+    }
+    libcurl()->curl_multi_remove_handle(connections, request);
+    return state == CURLM_OK ? code : CURLE_FAILED_INIT;
+}
+
+int http_request_status(CURL *request)
+{
+    long status = 0;
+    LIBCURL_GETINFO(request, CURLINFO_RESPONSE_CODE, &status);
+    return (int)status;
+}
+
+static bool is_set(const void *flag)
+{
+    return *(const _Atomic bool *)flag;
 }
 
 CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *status,
@@ -161,13 +188,10 @@ CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *statu
 {
     LIBCURL_SETOPT(request, CURLOPT_WRITEFUNCTION, on_data);
     LIBCURL_SETOPT(request, CURLOPT_WRITEDATA, body);
-    LIBCURL_SETOPT(request, CURLOPT_NOPROGRESS, 0L);
-    LIBCURL_SETOPT(request, CURLOPT_XFERINFOFUNCTION, on_progress);
-    LIBCURL_SETOPT(request, CURLOPT_XFERINFODATA, cancelled);
-    CURLcode result = libcurl()->curl_easy_perform(request);
-    long code = 0;
-    LIBCURL_GETINFO(request, CURLINFO_RESPONSE_CODE, &code);
-    *status = (int)code;
+    CURLM *connections = libcurl()->curl_multi_init();
+    CURLcode result = http_request_run(connections, request, is_set, (const void *)cancelled);
+    libcurl()->curl_multi_cleanup(connections);
+    *status = http_request_status(request);
     return result;
 }
 

@@ -1,4 +1,4 @@
-/* The options that all HTTP requests share, and the choice of their proxy. */
+/* The options that all HTTP requests share, the choice of their proxy, and their transfer. */
 #pragma once
 
 #include <curl/curl.h>
@@ -23,8 +23,15 @@ enum err http_request_set_headers(CURL *request, const char *const *lines, struc
  * http_truststore_set(). */
 enum err http_request_set_stores(CURL *request, const struct bytes *trusted,
                                  const struct bytes *identity, struct err_text *text);
-/* Blocks until the response has been appended to `body`, or exceeds 256 KiB. Returns within a
- * second once another thread sets *cancelled, but before libcurl 7.87 not during a name lookup. */
+/* Blocks until the transfer ends. It may reuse a connection of `connections`, and leaves its own
+ * there. Returns CURLE_ABORTED_BY_CALLBACK within 50 ms once is_cancelled() is true, but before
+ * libcurl 7.87 not during a name lookup. curl_easy_perform() would check only once a second. */
+CURLcode http_request_run(CURLM *connections, CURL *request, bool (*is_cancelled)(const void *ctx),
+                          const void *ctx);
+/* Returns the status of the response, or 0 before it has arrived. */
+int http_request_status(CURL *request);
+/* Runs the request on a new connection, until the response has been appended to `body` or exceeds
+ * 256 KiB, or another thread sets *cancelled. */
 CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *status,
                               struct bytes *body);
 /* Translates a failure of libcurl into ERR_CANCELLED, ERR_TIMEOUT, ERR_UNREACHABLE, ERR_TOO_LARGE,

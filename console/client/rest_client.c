@@ -250,9 +250,8 @@ static enum err read_rest_response(const struct rest_call *call, struct rest_res
 {
     const char *prefix = call->client->options.prefix;
     const struct bytes *data = &call->received;
-    long status = 0;
-    LIBCURL_GETINFO(call->transfer, CURLINFO_RESPONSE_CODE, &status);
-    r->status = (int)status;
+    r->status = http_request_status(call->transfer);
+    long status = r->status;
     r->body_bytes = data->size;
     r->hash = data->size > 0 ? hash_bytes(data->data, data->size) : 0;
     if (status == 200 && r->hash != 0 && r->hash == call->request.known_hash) {
