@@ -178,9 +178,10 @@ int http_request_status(CURL *request)
     return (int)status;
 }
 
-static bool is_set(const void *flag)
+static bool is_set(const void *ctx)
 {
-    return *(const _Atomic bool *)flag;
+    _Atomic bool *const *flag = ctx;
+    return **flag;
 }
 
 CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *status,
@@ -189,7 +190,7 @@ CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *statu
     LIBCURL_SETOPT(request, CURLOPT_WRITEFUNCTION, on_data);
     LIBCURL_SETOPT(request, CURLOPT_WRITEDATA, body);
     CURLM *connections = libcurl()->curl_multi_init();
-    CURLcode result = http_request_run(connections, request, is_set, (const void *)cancelled);
+    CURLcode result = http_request_run(connections, request, is_set, &cancelled);
     libcurl()->curl_multi_cleanup(connections);
     *status = http_request_status(request);
     return result;
