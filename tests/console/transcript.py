@@ -60,7 +60,10 @@ NODE_SETTINGS = (
 AUTHORIZER = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 PLAIN_LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="secret"'
 # The JSON fields and CSV columns that hold measurements.
-MEASURED = r'\w*(?:latency|response|age|elapsed|duration|lag|eta|poll|idle|behind)\w*_(?:ms|us)|\w*disk_\w*bytes|behind|rebalances|port|pid'
+MEASURED = (
+    r'\w*(?:latency|response|age|elapsed|duration|lag|eta|poll|idle|behind)\w*_(?:ms|us)'
+    r'|\w*disk_\w*bytes|behind|rebalances|port|pid'
+)
 MASKS = [
     (
         r'"plan":.*?"cluster_id"|"time":"[^}]*?"ssh_connection":null,',
@@ -370,7 +373,7 @@ class Transcript:
             self.settle()
 
     def run(self, *lines, stdin='', keeps_numbers=True):
-        """Records commands. Without `keeps_numbers` all numbers are masked, for outputs that are full of measurements."""
+        """Records commands. Without `keeps_numbers` all numbers are masked, for an output full of measurements."""
         for line in lines:
             self.add(line, self.attempt(line, stdin), keeps_numbers)
 

@@ -90,7 +90,7 @@ def test_general_help(transcript):
 
 @pytest.mark.parametrize('initials', ['a-b', 'c', 'd-p', 'q-s', 't-z'])
 def test_usage(transcript, initials):
-    """Records each command's help, its options in Tab completion, and its reactions to too few and too many arguments."""
+    """Records each command's help, its options in Tab completion, and its errors for too few or too many arguments."""
     transcript.use_mock()
     commands = {name: entry for name, entry in read_commands('COMMANDS').items() if re.match(f'[{initials}]', name)}
     for noun in dict.fromkeys(name.split()[0] for name in commands):

@@ -29,7 +29,7 @@ def test_evacuating(transcript):
     transcript.change('broker evacuate 2 --mark-only')
     transcript.change('broker return-leaders 2 --mark-only')
     transcript.change('broker evacuate 1 3 --no-maintenance', undo='')
-    transcript.show('cluster describe --links', keeps_numbers=False)
+    transcript.run('cluster describe --links --columns from,to,listener,address,state')
 
 
 def test_draining(transcript):

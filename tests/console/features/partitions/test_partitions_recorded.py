@@ -56,7 +56,7 @@ def test_balancing_on_kafka(transcript):
 
 def test_partition_changes(transcript):
     cluster = transcript.new_nodes(2)
-    first, second = cluster.brokers
+    first = cluster.broker(1)
     first.more_dirs = [first.root + '/more']
     transcript.use_cluster(cluster.start())
     transcript.prepare(f'broker cordon 1 {first.more_dirs[0]}')

@@ -59,7 +59,7 @@ def test_security_changes(transcript):
 
 def test_tokens(transcript):
     transcript.use_node_with_login('delegation.token.secret.key=a-secret-key')
-    transcript.masks.append((r'[\w+/]{86}==', '<password>'))
+    transcript.masks.insert(0, (r'[\w+/]{86}==', '<password>'))
     transcript.change('token create renewer=scheduler lifetime=3d')
     token = re.search(r'"(?:token_id|id|name)": "([\w-]{22})"', transcript.attempt('token list --format json').stdout)[
         1
