@@ -101,7 +101,7 @@ jobs:
       - name: Run the guide's dnf commands
         run: sed -n '/^sudo dnf install -y epel-release/,/^```/{/^```/d; s/^sudo //; p}' broker/docs/libraries.md | bash -ex
       - run: cmake --preset release && cmake --build --preset release
-      - run: BARNABAS_BUILD=build/release pytest tests/integration/test_optional_libraries.py tests/console/test_bundle.py::test_no_file_is_replaced_or_left_partial
+      - run: BARNABAS_BUILD=build/release pytest tests/integration/test_optional_libraries.py tests/console/features/bundle/test_bundle.py::test_no_file_is_replaced_or_left_partial
 
   platforms:
     name: ${{ matrix.name }}
@@ -153,7 +153,7 @@ jobs:
           kafka-storage format --standalone --config "$config" --cluster-id "$(kafka-storage random-uuid)"
           kafka-server-start -daemon "$config"
           kafka-topics --bootstrap-server localhost:9092 --list
-      - run: build/python/bin/pytest tests/console/test_golden_screens.py tests/console/test_platform.py
+      - run: build/python/bin/pytest tests/console/all_features/test_golden_screens.py tests/console/core/test_platform.py
         env:
           BARNABAS_CLUSTER: localhost:9092
       - run: bash tests/console/test_terminal_handling.sh "$PWD/build/macos/console/barnabas"

@@ -1,5 +1,5 @@
 """Pauses a follower under an acks=all producer. The follower must leave the ISR because of lag, without being
-fenced, and rejoin after SIGCONT. tests/console/test_ui_with_real_cluster.py checks how the console displays this.
+fenced, and rejoin after SIGCONT. tests/console/core/test_ui_with_real_cluster.py checks how the console displays this.
 """
 import signal
 import subprocess

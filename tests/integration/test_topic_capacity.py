@@ -1,7 +1,7 @@
 """The capacity for partitions, on real nodes. tests/broker/test_policies.c has the rules."""
 import pytest
 
-from tests.console.test_node_conditions import causes
+from tests.console.features.overview.test_node_conditions import causes
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.software import KAFKA, THIS_BUILD, older_release
 

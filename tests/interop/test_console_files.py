@@ -3,8 +3,8 @@ import json
 
 import pytest
 
-from tests.console import test_kafka_files
-from tests.console.test_kafka_files import Fixture, entry
+from tests.console.features.partitions import test_kafka_files
+from tests.console.features.partitions.test_kafka_files import Fixture, entry
 from tests.support.java import Tools
 from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.variants import Variant

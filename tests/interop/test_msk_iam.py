@@ -6,7 +6,7 @@ from unittest.mock import patch
 
 import pytest
 
-from tests.console.test_iam_login import HOST, IAM, OAUTH, Fixture
+from tests.console.client.test_iam_login import HOST, IAM, OAUTH, Fixture
 from tests.support.downloads import INTEROP, LazyModule, maven_jars
 from tests.support.java import FAST_START
 from tests.support.mock_msk import TOKEN, secret_of, token_fields

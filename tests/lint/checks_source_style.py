@@ -113,7 +113,8 @@ def check_tests_are_built(tree):
     for path in tree.files:
         match = re.fullmatch(r"(tests/.*/)test_(\w+)\.c", path)
         if match and match[1] != "tests/support/":
-            lists = match[1] + "CMakeLists.txt"
+            folder = re.sub(r"^(tests/console/)(all_features|client|core|features/\w+)/$", r"\1", match[1])
+            lists = folder + "CMakeLists.txt"
             if lists not in tree.files or not re.search(r"\bunit_tests\(", tree.text(lists)):
                 yield Finding("unbuilt-test", path, 1, "no target builds this test", "call unit_tests() in " + lists)
 

@@ -16,5 +16,5 @@ fail() {
 cmake --preset debug -B build/console-only -DCMAKE_C_FLAGS_DEBUG= -DBARNABAS_BROKER=OFF -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON \
     >"$LOG" 2>&1 && cmake --build build/console-only >>"$LOG" 2>&1 || fail 'the build failed'
 [ ! -e build/console-only/broker ] || fail 'the broker was built despite BARNABAS_BROKER=OFF'
-BARNABAS_BUILD=build/console-only pytest tests/console/test_golden_screens.py >"$LOG" 2>&1 || fail 'the screen tests failed'
+BARNABAS_BUILD=build/console-only pytest tests/console/all_features/test_golden_screens.py >"$LOG" 2>&1 || fail 'the screen tests failed'
 echo 'console-only: the console builds and passes the screen tests'

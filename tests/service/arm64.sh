@@ -27,5 +27,5 @@ install -D -m 644 -t build/packages "$TREE"/home/tester/barnabas/build/packages/
 python3 -B -m pytest -m long tests/service/test_portable_arm64.py || fail 'the tarball failed on arm64'
 [ "${1:-}" != --no-unit-tests ] || exit 0
 as_user ". conf/toolchain.sh; toolchain_need
-    cmake --build --preset dev --target tests/unit/all
-    ctest --test-dir build/dev --output-on-failure --no-tests=error -j $(nproc) -L unit ${*@Q}" || fail 'the unit tests failed on arm64'
+    cmake --build --preset dev --target tests/unit/all tests/console/all
+    ctest --test-dir build/dev --output-on-failure --no-tests=error -j $(nproc) -L 'unit|console' -E 'console_terminal|verdicts' ${*@Q}" || fail 'the unit tests failed on arm64'

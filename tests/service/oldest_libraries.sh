@@ -22,9 +22,9 @@ DEBIAN_11='libarchive13 libarchive-dev libexpat1 libexpat1-dev libinih1 libinih-
 C_TESTS=(test_compress test_http_store test_os_env test_regex test_ini test_metrics)
 PYTHON_TESTS=(tests/integration/test_optional_libraries.py tests/integration/test_sasl.py::Tokens
     tests/integration/test_sasl.py::Nodes::test_oauth_on_every_listener tests/integration/test_kerberos.py::OneBroker
-    tests/integration/test_company_networks.py::JvmOptions tests/console/test_iam_login.py
-    tests/console/test_bundle.py::test_a_bundle_has_no_secrets_or_records tests/console/test_records.py::Records::test_jq
-    tests/console/test_schemas.py::Schemas::test_every_registry_and_format tests/interop/test_s3_contract.py)
+    tests/integration/test_company_networks.py::JvmOptions tests/console/client/test_iam_login.py
+    tests/console/features/bundle/test_bundle.py::test_a_bundle_has_no_secrets_or_records tests/console/features/records/test_records.py::Records::test_jq
+    tests/console/features/records/test_schemas.py::Schemas::test_every_registry_and_format tests/interop/test_s3_contract.py)
 
 unpack_debian_11() {
     local package link

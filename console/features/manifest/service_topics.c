@@ -3,7 +3,7 @@
 #include <fnmatch.h>
 
 /* Names also identify the topics of a stopped service, whose group may have expired. The first
- * match counts. tests/unit/console/test_console_service_topics.c gives the sources. */
+ * match counts. tests/console/features/manifest/test_console_service_topics.c gives the sources. */
 static const struct naming_rule {
     const char *reason;
     bool needs_compaction;
