@@ -19,6 +19,7 @@ RECENT_SECONDS = 4 * 3600
 HAS_SLOW_TESTS = re.compile(r'''pytest\.mark\.(slow|interop)\b|Variant\([^)]*['"](slow|interop)['"]''')
 
 # For each module, the files test_NAME.py whose slow tests cover it most directly. An ambiguous name has its folder before it.
+# A feature of the console also selects the files in its own folder of tests/console/features.
 TESTS_BY_SOURCE = {
     'broker/api': 'one_broker responses client_isolation dropped_responses resource_limits',
     'broker/backup': 'backup backup_status restore restore_settings restore_points store_recovery backup_tenants disaster',
@@ -64,17 +65,21 @@ TESTS_BY_SOURCE = {
     'common/tls_config': 'tls jks',
     'common/wire': 'responses kafka_tables',
     'conf': 'demo systemd prometheus container_tools',
-    'console/core/executor': 'admin_commands consequences replica_consequences connector_actions evacuate_broker evacuations change_journal topic_copy',
-    'console/core/app': 'command_line kafka_files bundle',
     'console/base': 'command_line',
-    'console/core/poller': 'ui_with_faulty_cluster incomplete_listings forbidden_apis connect_views registry console_views other_kafkas',
-    'console/features/manifest': 'apply apply_cluster',
+    'console/client': 'admin_commands ui_with_faulty_cluster secure_connection forbidden_apis other_kafkas',
+    'console/core': 'ui_with_faulty_cluster',
+    'console/core/app': 'command_line',
+    'console/core/change_journal': 'change_journal',
+    'console/core/engine': 'admin_commands consequences replica_consequences evacuate_broker',
+    'console/core/executor': 'admin_commands change_journal',
+    'console/core/health': 'realistic_cluster lagging_groups',
+    'console/core/model': 'realistic_cluster lagging_groups',
+    'console/core/poller': 'incomplete_listings forbidden_apis console_views other_kafkas',
+    'console/core/prediction': 'what_if',
     'console/features/migration': 'console_views',
-    'console/features/mirror/copy': 'mirror mirror_groups mirror_comparison mirror_faults moving_in',
-    'console/core/model': 'realistic_cluster ui_with_faulty_cluster what_if clients healing log_dirs lagging_groups',
+    'console/features/mirror': 'mirror mirror_groups mirror_comparison mirror_faults',
     'console/features/provision': 'setup',
-    'console/features/records/scan': 'records schemas transactional_records scripting',
-    'console/features/restart': 'cluster_restart planned_outages',
+    'console/features/records': 'scripting',
     'console/core/term': 'resource_use keystrokes_per_task',
     'console/core/ui': 'ui_with_real_cluster first_tasks keystrokes_per_task',
     'tests/lint': 'new_files',
@@ -126,6 +131,8 @@ def select(files, changed, base):
     names = {name for source, names in TESTS_BY_SOURCE.items() if any((path + '/').startswith(source + '/') for path in changed)
              for name in names.split()}
     affected = {path for name in names for path in files_named(name, files)}.union(changed)
+    features = tuple('tests/' + found[0] for path in changed if (found := re.match(r'console/features/\w+/', path)))
+    affected.update(path for path in files if path.startswith(features))
     rotation = sorted(files, key=lambda path: hashlib.sha256((base + path).encode()).digest())
     return sorted((('changed' if path in affected else 'rotating', path) for path in rotation), key=lambda row: row[0])
 

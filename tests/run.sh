@@ -152,6 +152,7 @@ run_all() {
     start_background 19 seeds_and_static_analysis
     step tests/mutants/run.py --build build/release --sample 12
     step tests/lint/console_only_build.sh
+    step tests/lint/without_features.sh
     step python3 -m tests.lint.macos_build
     step tests/integration/tsan.sh
     step run_pytest release tests -m unsanitized

@@ -15,7 +15,7 @@ FILES = ['tests/integration/test_%s.py' % name for name in ('sasl', 'inspect', '
 def test_every_module_names_its_slow_tests():
     modules = {str(path.relative_to(ROOT)) for part in ('broker', 'common', 'console') for path in (ROOT / part).iterdir()
                if any(path.glob('**/*.c'))}
-    assert modules - set(ci_selection.TESTS_BY_SOURCE) == set()
+    assert modules - set(ci_selection.TESTS_BY_SOURCE) == {'console/features'}
     files = ci_selection.slow_files(ROOT)
     for source, names in ci_selection.TESTS_BY_SOURCE.items():
         assert (ROOT / source).exists()
@@ -26,6 +26,11 @@ def test_changed_modules_and_files_come_first():
     rows = ci_selection.select(FILES, ['broker/inspect/dump_file.c', 'broker/setup_notes.md', FILES[0]], 'base')
     assert [kind for kind, _ in rows] == ['changed'] * 2 + ['rotating'] * 4
     assert {path for _, path in rows[:2]} == set(FILES[:2])
+
+
+def test_a_feature_selects_the_tests_in_its_folder():
+    files = ['tests/console/features/groups/test_a.py', 'tests/console/features/topics/test_b.py']
+    assert ci_selection.select(files, ['console/features/topics/topics.c'], 'base') == [('changed', files[1]), ('rotating', files[0])]
 
 
 def test_every_file_comes_first_for_some_base():

@@ -9,6 +9,7 @@ FEATURES = 'console/features/'
 BELOW_FEATURES = ('console/base/', 'console/client/', 'console/core/')
 # tests/lint/without_features.sh builds the console without these.
 REMOVABLE = ('backups', 'connect', 'mirror')
+STORED_VALUES = 'common/wire/messages/stored_values.h'  # It has no request or response.
 WIRE_USERS = re.compile(
     r'console/(client/|core/poller/|features/\w+/poll\w*\.[ch]'  # The client, the poller, and its parts in features.
     r'|features/\w+/client\.[ch]'  # The client's part for a removable feature's private APIs.
@@ -54,7 +55,7 @@ def check_wire_messages(tree):
     for path in tree.c_files():
         if path.startswith('console/') and not WIRE_USERS.match(path):
             for number, included in includes(tree, path):
-                if included.startswith('common/wire/messages/'):
+                if included.startswith('common/wire/messages/') and included != STORED_VALUES:
                     remedy = 'call a function of console/client, or add one'
                     yield Finding('wire-message', path, number, f'"{included}" is a wire message', remedy)
 
