@@ -5,7 +5,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "console/features/mirror/copy/mirror_internal.h"
 
-enum { TIMESTAMP_EARLIEST_LOCAL = -4, FIRST_COMMIT_WITH_IDS = 10 };
+enum { FIRST_COMMIT_WITH_IDS = 10 };
 
 struct call *mirror_call_new(struct mirror *m, enum side side, struct job *job,
                              void (*done)(struct call *call, const struct client_result *result))
