@@ -19,7 +19,8 @@ static void request_tiered_offsets(struct poll *p, const struct list_offsets_bui
     static const struct {
         int64_t timestamp;
         int16_t min_version;
-    } lookups[] = {{TIMESTAMP_EARLIEST_LOCAL, 8}, {TIMESTAMP_LATEST_TIERED, 9}, {TIMESTAMP_END, 1}};
+    } lookups[] = {
+        {TIMESTAMP_EARLIEST_LOCAL, 8}, {TIMESTAMP_LATEST_TIERED, 9}, {TIMESTAMP_LATEST, 1}};
     for (size_t i = 0; i < sizeof lookups / sizeof *lookups; i++) {
         struct call *c = poll_call_new(p, b->requests[index].broker, WIRE_LIST_OFFSETS,
                                        MODEL_LOG_DIRS, on_tiered_offsets);

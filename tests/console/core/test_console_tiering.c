@@ -89,7 +89,7 @@ static struct model *new_cluster(void)
     apply_all_configs(m, config_response(m, "remote.storage.enable", "true"), NOW_MS);
     apply_offset(m, TIMESTAMP_EARLIEST_LOCAL, 9000);
     apply_offset(m, TIMESTAMP_LATEST_TIERED, 9899);
-    apply_offset(m, TIMESTAMP_END, 10000);
+    apply_offset(m, TIMESTAMP_LATEST, 10000);
     struct model_partition *p = orders(m);
     p->log_start_offset = 0;
     p->high_watermark = 10000;

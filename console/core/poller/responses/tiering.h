@@ -1,6 +1,7 @@
 /* Applies what responses say about tiered storage (console/core/snapshot/storage/tiering.h). */
 #pragma once
 
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/list_offsets.h"
@@ -8,12 +9,9 @@
 
 #define SKIPS_TIERED_SEGMENTS_SETTING "follower.fetch.last.tiered.offset.enable"
 
-/* Special values of the Timestamp field in a ListOffsets request. */
-enum { TIMESTAMP_END = -1, TIMESTAMP_EARLIEST_LOCAL = -4, TIMESTAMP_LATEST_TIERED = -5 };
-
 /* Applies a topic's remote.storage.enable. */
 void apply_topic_tiering(struct model_topic *t, bool is_tiered);
-/* Applies a ListOffsets response for one of those timestamps. */
+/* Applies a ListOffsets response for one of the special timestamps. */
 void apply_tiered_offsets(struct model *draft, int64_t timestamp,
                           const struct list_offsets_response *r);
 /* Applies a DescribeConfigs response for the broker's SKIPS_TIERED_SEGMENTS_SETTING. */
