@@ -17,10 +17,12 @@ GETTER(get_state_partitions, OF_MIRROR(status_partitions, MODEL_NONE))
 GETTER(get_lag_records, mirrors_lag_records(m, it))
 GETTER(get_lag_ms, mirrors_lag_ms(m, it))
 GETTER(get_report_age,
-       value_read_at(value_number(OF_MIRROR(report_age_ms, MODEL_NONE)), m, mirrors_summary(m)->read_ms))
+       value_read_at(value_number(OF_MIRROR(report_age_ms, MODEL_NONE)), m,
+                     mirrors_summary(m)->read_ms))
 GETTER(get_first_copy, mirrors_first_copy_percent(it))
 GETTER(get_text, OF_MIRROR(text, NULL))
-GETTER(get_text_partition, OF_MIRROR(text, NULL) != NULL ? mirror_of(it)->text_partition : MODEL_NONE)
+GETTER(get_text_partition,
+       OF_MIRROR(text, NULL) != NULL ? mirror_of(it)->text_partition : MODEL_NONE)
 struct field_table mirror_fields = TABLE(
     {MEMBER(name), OUTPUT("topic", TEXT, "topic", "The mirror topic")},
     {DERIVED(get_source), OUTPUT("source_cluster_id", TEXT, "source", "The source's cluster id")},
