@@ -26,7 +26,7 @@ module(console_term FOLDERS core/term USES console_model LINKS PkgConfig::NCURSE
 module(console_config FOLDERS client/config USES console_base wire aws oauth_client sasl_client client net_layers net providers secrets
   LINKS Headers::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
 module(console_client FOLDERS client client/admin USES console_config acl LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
-module(console_responses FOLDERS core/poller/responses USES console_model wire LINKS PkgConfig::JANSSON)
+module(console_responses FOLDERS core/poller/responses USES console_model console_client wire LINKS PkgConfig::JANSSON)
 module(console_poller FOLDERS core/poller USES console_client console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
 module(console_engine FOLDERS core/engine USES console_poller LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_change_journal FOLDERS core/change_journal USES console_engine old_formats LINKS PkgConfig::JANSSON)

@@ -18,12 +18,6 @@ static struct field_value list_findings(const struct model_topic *t, struct aren
 }
 
 /* clang-format off */
-struct field_table restore_fields = STORED_STRUCT(model_restore);
-struct field_table backup_restore_list_fields = STORED_STRUCT(backup_restores);
-struct field_table backup_broker_fact_fields = STORED_STRUCT(backup_broker_facts);
-struct field_table backup_topic_fact_fields = STORED_STRUCT(backup_topic_facts);
-struct field_table backup_partition_fact_fields = STORED_STRUCT(backup_partition_facts);
-
 #define OWNER struct model_topic
 GETTER(get_backup_state, backup_state_of(m, it))
 GETTER(get_backup_exposure, backup_totals_of(it).exposure_ms)

@@ -3,9 +3,6 @@
 #include "console/base/advice.h"
 #include "console/core/model/change_events.h"
 
-const char *const connect_state_names[] = {"RUNNING", "PAUSED",     "STOPPED", "RESTARTING",
-                                           "UNKNOWN", "UNASSIGNED", "FAILED"};
-
 struct connect_cluster_facts *connect_facts_of(const struct model *m)
 {
     return facts_of(&connect_cluster_fact_fields, m);
@@ -50,20 +47,6 @@ const struct model_connector *connector_find(const struct model *m, const char *
                              all->connector_count, connector_compare);
     }
     return found;
-}
-
-const struct connect_status *connector_worst_status(const struct model_connector *c)
-{
-    const struct connect_status *worst = &c->status;
-    FOR_EACH(task, c->tasks, c->task_count) {
-        worst = task->state > worst->state ? task : worst;
-    }
-    return worst;
-}
-
-int connector_count_tasks(const struct model_connector *c, enum connect_state state)
-{
-    return ARRAY_SUM(int, task, c->tasks, c->task_count, task->state == state);
 }
 
 bool connector_uses_topic(const struct model_connector *c, const char *topic)

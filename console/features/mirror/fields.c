@@ -3,9 +3,6 @@
 #include "console/features/mirror/facts.h"
 
 /* clang-format off */
-struct field_table mirror_topic_fact_fields = STORED_STRUCT(mirrored_topic_facts);
-struct field_table mirrors_summary_fields = STORED_STRUCT(mirrors_summary);
-
 #define OWNER struct model_topic
 #define OF_MIRROR(member, otherwise) (mirror_of(it) != NULL ? mirror_of(it)->member : (otherwise))
 GETTER(get_source, OF_MIRROR(source_cluster_id, NULL))

@@ -1,7 +1,6 @@
 /* The fields of brokers and their log directories. See rows.h for the notation. */
 
 #include "console/core/snapshot/broker_status.h"
-#include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
@@ -176,5 +175,3 @@ struct field_table set_aside_entry_fields = STORED_TABLE(
 /* The output of a broker includes a prediction, so text/summary_fields.c has it. */
 struct field_table model_broker_fields = STORED_STRUCT(model_broker);
 /* clang-format on */
-
-struct field_table broker_status_fields = STORED_STRUCT(broker_status);

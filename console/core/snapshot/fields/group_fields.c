@@ -406,5 +406,3 @@ struct field_table group_fields = STORED_TABLE(
 );
 #undef OWNER
 /* clang-format on */
-
-struct field_table backlog_fields = STORED_STRUCT(model_backlog);

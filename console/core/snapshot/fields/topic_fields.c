@@ -219,5 +219,3 @@ struct field_table topic_fields = STORED_TABLE(
 );
 #undef OWNER
 /* clang-format on */
-
-struct field_table progress_fields = STORED_STRUCT(model_replica_progress);
