@@ -116,16 +116,12 @@ static void test_callback_runs_later_and_arguments_are_copied(UNUSED void **stat
         admin_commit_offsets(later, group, (struct admin_partitions){&partition, 1}, nullptr);
     assert_null(completed);
     group[0] = topic[0] = 'x';
-    partition.offset = 0;
+    partition.partition = 0;
     uv_run(&loop, UV_RUN_DEFAULT);
     assert_ptr_equal(completed, result);
     assert_int_equal(admin_first_failure(result).code, KAFKA_NONE);
-
-    const struct admin_result *offsets = admin_fetch_offsets(admin, "readers");
-    const struct admin_entry *committed =
-        ARRAY_FIND(p, offsets->entries.items, offsets->entries.count, p->partition == 1);
-    assert_non_null(committed);
-    assert_int_equal(committed->offset, 42);
+    assert_string_equal(result->entries.items->name, "orders");
+    assert_int_equal(result->entries.items->partition, 1);
 }
 
 static void test_entries_have_their_own_errors(UNUSED void **state)
@@ -138,20 +134,25 @@ static void test_entries_have_their_own_errors(UNUSED void **state)
     assert_int_equal(admin_entry_at(result, 1).code, KAFKA_UNKNOWN_SERVER_ERROR);
 }
 
+static const struct admin_result *describe_readers()
+{
+    return &admin_describe_group(admin, "readers", ADMIN_CLASSIC_GROUP)->result;
+}
+
 static void test_question_is_repeated_only_on_request(UNUSED void **state)
 {
-    start_cluster("{\"api\": \"OffsetFetch\", \"error\": 14}");
-    const struct admin_result *once = admin_fetch_offsets(admin, "readers");
+    start_cluster("{\"api\": \"DescribeGroups\", \"error\": 14}");
+    const struct admin_result *once = describe_readers();
     assert_int_equal(admin_first_failure(once).code, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     assert_true(admin_may_recover(admin, once));
-    assert_int_equal(count_requests("OffsetFetch"), 1);
+    assert_int_equal(count_requests("DescribeGroups"), 1);
 
     const struct admin_result *completed = nullptr;
     admin.retries = true;
     admin.done = on_complete;
     admin.ctx = (void *)&completed;
-    admin_fetch_offsets(admin, "readers");
-    while (count_requests("OffsetFetch") < 4 && completed == nullptr) {
+    describe_readers();
+    while (count_requests("DescribeGroups") < 4 && completed == nullptr) {
         uv_run(&loop, UV_RUN_ONCE);
     }
     assert_null(completed); /* The teardown cancels the question. */
@@ -159,12 +160,11 @@ static void test_question_is_repeated_only_on_request(UNUSED void **state)
 
 static void test_repetition_ends_at_the_timeout(UNUSED void **state)
 {
-    start_cluster("{\"api\": \"OffsetFetch\", \"error\": 14}");
+    start_cluster("{\"api\": \"DescribeGroups\", \"error\": 14}");
     admin.retries = true;
     admin.timeout_ms = 800;
-    assert_int_not_equal(admin_first_failure(admin_fetch_offsets(admin, "readers")).code,
-                         KAFKA_NONE);
-    assert_in_range(count_requests("OffsetFetch"), 0, 3);
+    assert_int_not_equal(admin_first_failure(describe_readers()).code, KAFKA_NONE);
+    assert_in_range(count_requests("DescribeGroups"), 0, 3);
 }
 
 static void test_change_with_unknown_outcome_is_not_repeated(UNUSED void **state)
