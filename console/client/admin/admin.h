@@ -21,6 +21,7 @@
 #pragma once
 
 #include "common/client/cluster.h"
+#include "common/wire/wire.h"
 
 struct admin_client;
 struct target;

@@ -68,7 +68,7 @@ static struct admin_entry read_entry(struct wire_value value, const char *name)
                                  "topic_name", "resource_name", "group_id", "member_id", "feature"),
                         name),
         .partition = FIELD_OR(value, int32_t, -1, "partition_index", "partition_id"),
-        .code = FIELD_OR(value, enum kafka_error, KAFKA_NONE, "error_code"),
+        .code = (enum kafka_error)FIELD_OR(value, enum kafka_error, KAFKA_NONE, "error_code"),
         .message = text_of(FIELD_OR(value, struct wire_str, WIRE_STR_NULL, "error_message"), ""),
         .offset = FIELD_OR(value, int64_t, -1, "offset", "committed_offset"),
         .leader_epoch = FIELD_OR(value, int32_t, -1, "leader_epoch"),

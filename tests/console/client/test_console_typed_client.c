@@ -27,8 +27,10 @@ static void start_cluster(const char *faults)
     char path[] = "/tmp/typed-client.XXXXXX";
     char bootstrap[MOCK_BOOTSTRAP_BYTES];
     struct err_text why = {""};
-    FILE *to = fdopen(mkstemp(path), "w");
-    assert_non_null(to);
+    int fd = mkstemp(path);
+    ASSERT(fd >= 0);
+    FILE *to = fdopen(fd, "w");
+    ASSERT(to != nullptr);
     assert_true(
         fprintf(to,
                 "{\"brokers\": 2, \"topics\": [{\"name\": \"orders\", \"partitions\": 2, "
