@@ -41,9 +41,9 @@ struct view_target {
     int32_t partition; /* Ignored unless view_target_has_partition(). */
     const char *group;
     const char *directory;
-    const char *client; /* A model_client.key. */
-    const char *name;   /* An object of a feature's own kind (NAME_OWN), or NULL. */
-    int64_t number;     /* A part of that object, as the view defines it. */
+    const char *client;  /* A model_client.key. */
+    const char *name;    /* An object of a feature's own kind (NAME_OWN), or NULL. */
+    int64_t number;      /* A part of that object, as the view defines it. */
     const char *command; /* The list or explain command whose result is shown, or NULL. */
     int32_t broker;      /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     const struct view_section *section; /* Show only these rows, or all if NULL. */
