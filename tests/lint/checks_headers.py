@@ -55,6 +55,7 @@ INTERNAL_HEADERS = {
     "console/core/engine": "action_ops.h",
     "console/core/poller": "poller_internal.h",
     "console/core/recording": "file_format.h",
+    "console/features/mirror/copy": "mirror_internal.h",
 }
 TABLE_HEADERS = {
     "broker/config": "settings_tables.h",

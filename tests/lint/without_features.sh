@@ -7,6 +7,7 @@ set -u -o pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # shellcheck disable=SC1091
 . tests/python_environment.sh
+# shellcheck disable=SC2119
 use_python_environment || exit 2
 [ $# != 0 ] || set -- connect backups mirror
 export BARNABASD=${BARNABASD:-$PWD/build/dev/broker/barnabasd}
@@ -19,8 +20,10 @@ fail() {
 
 [ -x "$BARNABASD" ] || fail "$BARNABASD is missing; build it first"
 # The copy keeps its build folder and the files' times, so that the next run builds only what has changed.
-mkdir -p "$COPY" && find "$COPY" -mindepth 1 -maxdepth 1 ! -name build -exec rm -r {} + &&
-    tar -c --exclude=./build --exclude=./.git . | tar -x -C "$COPY" && cd "$COPY" || fail 'cannot copy the sources'
+mkdir -p "$COPY" || exit 1
+find "$COPY" -mindepth 1 -maxdepth 1 ! -name build -exec rm -r {} + || fail "cannot empty $COPY"
+tar -c --exclude=./build --exclude=./.git . | tar -x -C "$COPY" || fail 'cannot copy the sources'
+cd "$COPY" || exit 1
 for feature in "$@"; do
     grep -q "X($feature)" console/features/list.c || fail "console/features/list.c has no feature $feature"
     sed -i "/X($feature)/d" console/features/list.c
@@ -28,8 +31,8 @@ for feature in "$@"; do
 done
 rm -r tests/console/all_features
 
-cmake --preset dev -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON >/dev/null &&
-    ninja -C build/dev --quiet console_test_programs || fail 'the build failed'
+cmake --preset dev -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON >/dev/null || fail 'CMake failed'
+ninja -C build/dev --quiet console_test_programs || fail 'the build failed'
 BARNABAS_QUICK=1 ctest --test-dir build/dev --output-on-failure --no-tests=error -j "$(nproc)" -R '^test_console_' \
     -LE slow || fail 'the C tests failed'
 BARNABAS_BUILD=build/dev pytest tests/console -n "$((3 * $(nproc)))" \

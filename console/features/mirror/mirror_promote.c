@@ -2,8 +2,8 @@
  *
  * Happy path: two samples show that the source stands still. The command then acts as a mirror
  * itself, which is safe beside a running one, until a sample has been applied and the next one has
- * seen no change. If the comparison (console/features/mirror/copy/comparison.h) then finds nothing missing, it
- * lists the differences, promotes the topics, and takes a last sample.
+ * seen no change. If the comparison (copy/comparison.h) then finds nothing missing, it lists the
+ * differences, promotes the topics, and takes a last sample.
  *
  * Failure modes: nothing can stop a producer on the source, which the mirror only reads. Activity
  * before the promotion ends the command without one; activity during it is reported. */

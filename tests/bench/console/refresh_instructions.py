@@ -3,13 +3,13 @@
     python3 -m tests.bench.console.refresh_instructions BASELINE_CONSOLE [--standard-apis]
 
 Both consoles run under callgrind, and show the same screen of one real cluster. In each round, 1 % of the partitions
-are written and committed, and both consoles are told to refresh. The exit status is 1 if the median of a screen exceeds
-1.05 times the baseline's. BARNABAS and BARNABASD name the programs, which should be release builds.
+are written and committed, and both consoles are told to refresh. The cheapest round counts, because the console
+also redraws once a second. The exit status is 1 if a screen needs more than 1.05 times the baseline's instructions.
+BARNABAS and BARNABASD name the programs, which should be release builds.
 """
 
 import argparse
 import re
-import statistics
 import subprocess
 import sys
 import time
@@ -21,7 +21,7 @@ from tests.support import resources
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, wait_for
 from tests.support.programs import BARNABAS
 
-MAX_RATIO, WARM_UP_ROUNDS, QUIET_S = 1.05, 2, 0.6
+MAX_RATIO, WARM_UP_ROUNDS, QUIET_S = 1.05, 2, 0.25
 SCREENS = {'1': 'overview', '3': 'topics', '4': 'partitions', '5': 'groups'}
 
 
@@ -66,7 +66,7 @@ def compare_screen(key, consoles, workload, rounds):
     for _ in range(WARM_UP_ROUNDS + rounds):
         workload.step()
         counts.append([console.count_refresh() for console in consoles])
-    old, new = map(statistics.median, zip(*counts[WARM_UP_ROUNDS:], strict=True))
+    old, new = map(min, zip(*counts[WARM_UP_ROUNDS:], strict=True))
     text = f'{SCREENS[key]}: {new:,.0f} instructions, baseline {old:,.0f}, ratio {new / old:.3f}'
     return report(text, new <= MAX_RATIO * old)
 

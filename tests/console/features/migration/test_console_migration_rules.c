@@ -1,5 +1,5 @@
 /* Compares the rules of `barnabas cluster check --migration` with the broker's own validation. If a
- * test fails after a setting or feature was reclassified, update console/features/migration/rules.c. */
+ * test fails after a setting or feature was reclassified, update the feature's rules.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
