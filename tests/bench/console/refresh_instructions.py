@@ -85,7 +85,7 @@ def main():
     cluster = Cluster(options.replicas, *settings, *KAFKA_TIMEOUTS).start()
     workload = Workload(cluster, options)
     workload.step()
-    arguments = ['-b', cluster.bootstrap, '--interval', '3600', '--timeout', '120']
+    arguments = ['-b', cluster.bootstrap, '--interval', '600', '--timeout', '120']
     arguments += ['--standard-apis'] * options.standard_apis
     programs = {'baseline': options.baseline, 'current': BARNABAS}
     consoles = [CountedConsole([path, *arguments], Path(cluster.root, name)) for name, path in programs.items()]

@@ -21,4 +21,6 @@ def test_goals(transcript):
     transcript.use_nodes(3)
     transcript.create_topic('orders', [1, 3])
     transcript.prepare('healing pause', 'broker drain 3 --no-wait')
+    transcript.wait_until('healing cancel drain 3 --dry-run', '0 of 1 moves')
+    transcript.take_changes()
     transcript.change('healing cancel drain 3')
