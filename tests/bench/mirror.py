@@ -202,8 +202,10 @@ def count_bytes(requests, key, offset, end):
         row = requests.conn().call('Fetch', 11, ReplicaId=-1, MaxBytes=1 << 20, Topics=topics)['Responses'][0]['Partitions'][0]
         assert row['ErrorCode'] == 0
         for batch in split_batches(row['Records']):
+            base, last_delta, count = struct.unpack_from('>q15xi30xi', batch)
+            assert (base, count) == (offset, last_delta + 1), '%s-%d has been compacted at offset %d' % (*key, offset)
             size += len(batch) if offset < end else 0
-            offset = sum(struct.unpack_from('>q15xi', batch)) + 1
+            offset += count
     return size
 
 
@@ -224,6 +226,8 @@ def measure_idle(build, seconds=300):
         mirror.until('the copy', lambda: 'up to date with %d topics' % IDLE_TOPICS in mirror.log(), 300)
         for group, offsets in groups.items():
             mirror.until('the offsets', lambda: destination.requests.offsets(group) == offsets, 300)
+        # Otherwise compaction would remove most of the reports before they are counted.
+        destination.command('topic', 'alter', '__consumer_offsets', 'min.compaction.lag.ms=86400000')
         sides.append((destination, proxy, mirror))
 
     def count():
