@@ -29,7 +29,7 @@ program(sim
     checkers/growth.c checkers/evacuations.c workloads/evacuation_operator.c
     checkers/planned_outages.c workloads/outage_operator.c
     checkers/mirror_topics.c workloads/mirror.c workloads/mirror_application.c workloads/mirror_consumer.c
-    workloads/mirror_operator.c workloads/mirror_source.c
+    workloads/mirror_operator.c workloads/mirror_reporter.c workloads/mirror_share_groups.c workloads/mirror_source.c
   USES metadata_inspect server config client simenv wire env base)
 target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=fetch_progress_send,--wrap=follower_stop,--wrap=follower_handle_response

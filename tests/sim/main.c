@@ -335,6 +335,8 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; mirrors: %" PRIu64 " appends, %" PRIu64 " commits, %" PRIu64
            " refused for an own offset, %" PRIu64 " promoted topics written",
            t->mirrored_appends, t->mirrored_commits, t->protected_offsets, t->written_promotions);
+    printf(", %" PRIu64 " start offsets, %" PRIu64 " refused for a moved group, %" PRIu64 " silent",
+           t->mirrored_start_offsets, t->protected_start_offsets, t->silent_mirrors);
     handover_print_counts();
     print_tiering(&t->tiering);
     printf("; disasters:");

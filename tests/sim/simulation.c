@@ -356,6 +356,10 @@ static void add_mirror_actors(struct simulation *run)
     }
     simulation_add_actor(run, mirror_application_new(run));
     simulation_add_actor(run, mirror_consumer_new(run));
+    simulation_add_actor(run, mirror_reporter_new(run));
+    if (run->shares != NULL) {
+        simulation_add_actor(run, mirror_share_groups_new(run));
+    }
 }
 
 static void add_script_actors(struct simulation *run)

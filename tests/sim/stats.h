@@ -190,6 +190,9 @@ struct run_stats {
     uint64_t mirrored_commits;
     uint64_t protected_offsets;  /* Commits of mirrors that met a group's own offset. */
     uint64_t written_promotions; /* Promoted topics to which an application has written. */
+    uint64_t mirrored_start_offsets;
+    uint64_t protected_start_offsets; /* Those that met a share group that had moved. */
+    uint64_t silent_mirrors;          /* Dead mirrors that their coordinator has reported. */
     struct tiering_stats tiering;
     struct pipelining_stats pipelining;
     uint64_t healing[HEALING_STATS];

@@ -184,6 +184,8 @@
       "A deleted topic is not replicated, so a fault of its disks may cost it records.")           \
     /* The consequences of such a loss (excused_losses.h) */                                       \
     X(LOST_OFFSETS, SKIPPED, "The offsets of an excused loss have no records, or other ones.")     \
+    X(MIRROR_REPORT_CLOCK, SKIPPED,                                                                \
+      "The age of a mirror's report is wrong until the next one if the clocks disagree or jump.")  \
     X(LOST_GROUP_STATE, SKIPPED,                                                                   \
       "A group returns to an older state if its partition of __consumer_offsets has had a loss.")  \
     X(LOST_TXN_STATE, SKIPPED,                                                                     \

@@ -6,7 +6,7 @@
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 
-enum { BATCH_MAX_BYTES = 1 << 20 };
+enum { BATCH_MAX_BYTES = 1 << 20, STANDBY_PERCENT = 15 };
 
 struct mirror_history *mirror_history_new(struct simulation *run)
 {
@@ -26,6 +26,7 @@ struct mirror_history *mirror_history_new(struct simulation *run)
     for (int i = 0; i < MIRRORED_GROUPS; i++) {
         history->groups[i] = (struct mirrored_group){.id = ids[i], .own_acked_us = INT64_MAX};
     }
+    history->is_standby = random_chance(run, STANDBY_PERCENT);
     return history;
 }
 

@@ -36,6 +36,7 @@ struct mirrored_group {
 struct mirror_history {
     struct mirror_topic topics[MIRROR_TOPICS];
     struct mirrored_group groups[MIRRORED_GROUPS];
+    bool is_standby; /* No topic is promoted, and the run lasts until a dead mirror is silent. */
 };
 
 /* Free the result with mem_free(). */

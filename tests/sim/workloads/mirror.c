@@ -69,13 +69,18 @@ struct call *mirror_commit_call(struct actor *actor, struct mirrored_group *grou
     return call;
 }
 
+const struct server *mirror_find_coordinator(const struct simulation *run, const char *group_id)
+{
+    int32_t partition = coordinator_partition_for(wire_str(group_id), OFFSETS_PARTITIONS);
+    return checker_leader(run->checker,
+                          checker_find_log(run->checker, TXN_OFFSETS_TOPIC, partition));
+}
+
 bool mirror_send_to_coordinator(struct actor *actor, struct call *call,
                                 const struct mirrored_group *group)
 {
     struct simulation *run = actor->simulation;
-    int32_t partition = coordinator_partition_for(wire_str(group->id), OFFSETS_PARTITIONS);
-    const struct server *coordinator =
-        checker_leader(run->checker, checker_find_log(run->checker, TXN_OFFSETS_TOPIC, partition));
+    const struct server *coordinator = mirror_find_coordinator(run, group->id);
     if (coordinator == NULL) {
         call_drop(call);
         return false;

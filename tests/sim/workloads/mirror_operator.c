@@ -8,7 +8,7 @@
 #include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/mirrors.h"
 
-enum { THINK_MS = 150, PROMOTION_PERCENT = 65, PROMOTION_MAX_MS = 9000, OPERATION_DELETE = 1 };
+enum { THINK_MS = 150, PROMOTION_PERCENT = 75, PROMOTION_MAX_MS = 9000, OPERATION_DELETE = 1 };
 
 struct mirror_operator {
     struct actor actor;
@@ -93,7 +93,7 @@ static void step(struct actor *actor)
             }
         } else if (self->promotion_us[i] == 0) {
             self->promotion_us[i] =
-                random_chance(run, PROMOTION_PERCENT)
+                !run->mirrors->is_standby && random_chance(run, PROMOTION_PERCENT)
                     ? sim_now_us(run->sim) + 1000 * random_below(run, PROMOTION_MAX_MS)
                     : INT64_MAX;
         } else if (is_idle && !run->recovering && sim_now_us(run->sim) >= self->promotion_us[i] &&
