@@ -1,7 +1,7 @@
 /* What a mirror and the brokers of its destination agree on. Any thread.
  *
  * A mirror is a process that copies topics from another cluster, the source, with their offsets
- * (console/mirror/README.md). It uses Kafka's APIs with four private fields:
+ * (console/mirror/README.md). It uses Kafka's APIs with five private fields:
  *
  *   CreateTopics      The setting MIRROR_SOURCE_SETTING makes the new topic a mirror topic. It can
  *                     be deleted, which promotes the topic, but never added or changed. A mirror
@@ -11,6 +11,11 @@
  *                     their offsets. They must begin at the log's end, and leave no offset out.
  *   OffsetCommit      With `mirror`, it replaces only offsets that a mirror committed
  *                     before this one read them.
+ *   AlterShareGroupOffsets
+ *                     A topic's `mirrored_partitions` take the place of its `partitions`. The
+ *                     group may have members, but once it has had one, it takes only start offsets
+ *                     that it lacks. The offset -1 replaces none. A broker of release 0.13.0
+ *                     ignores the field, and lists none of these partitions in its response.
  *   CreatePartitions  `is_from_mirror` is required for a mirror topic, and refused for any other.
  *
  * Each of these needs Alter on the topic, and fails with MIRROR_ERROR_WRONG_KIND for a topic of the
@@ -27,7 +32,8 @@
 #define MIRROR_ERROR_WRONG_END KAFKA_OFFSET_OUT_OF_RANGE
 /* Produce: the batches must be split over several appends. Nothing was appended. */
 #define MIRROR_ERROR_TOO_MANY_BATCHES KAFKA_RECORD_LIST_TOO_LARGE
-/* OffsetCommit: a consumer or an operator has committed the partition's current offset. */
+/* OffsetCommit: a consumer or an operator has committed the partition's current offset.
+ * AlterShareGroupOffsets: a member may have moved the partition's start offset. */
 #define MIRROR_ERROR_OWN_OFFSET KAFKA_DUPLICATE_RESOURCE
 /* OffsetCommit: another mirror has committed since this one read the offset. */
 #define MIRROR_ERROR_OLD_SAMPLE KAFKA_INVALID_UPDATE_VERSION

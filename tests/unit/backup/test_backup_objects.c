@@ -377,6 +377,27 @@ static void pages_are_bounded_and_complete(void **state)
     assert_int_equal(seen, PARTITIONS);
 }
 
+static void a_share_group_is_listed_with_its_start_offsets(UNUSED void **state)
+{
+    struct backup_cluster_offset committed = {orders.topic_id, 0, 7, wire_str("note")};
+    struct backup_cluster_offset starts[] = {{orders.topic_id, 0, 4, wire_str("")},
+                                             {orders.topic_id, 1, 9, wire_str("")}};
+    struct backup_cluster_group groups[] = {
+        {.group_id = wire_str("audit"), .offsets = {&committed, 1}},
+        {.group_id = wire_str("workers"), .start_offsets = {starts, 2}}};
+    write_cluster((struct backup_cluster){.checkpoint_id = 1, .groups = {groups, 2}});
+    describe(BACKUP_GROUPS, KAFKA_NONE, 0);
+    assert_int_equal(response.groups.count, 2);
+    assert_int_equal(response.groups.items[0].offsets.count, 1);
+    assert_int_equal(response.groups.items[0].offsets.items->offset, 7);
+    assert_true(wire_str_is(response.groups.items[1].group_id, "workers"));
+    assert_int_equal(response.groups.items[1].offsets.count, 2);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(response.groups.items[1].offsets.items[i].partition, i);
+        assert_int_equal(response.groups.items[1].offsets.items[i].offset, starts[i].offset);
+    }
+}
+
 /* Source: the descriptions of commit aa0217ae (0.11.0). */
 static void an_old_description_is_converted(UNUSED void **state)
 {
@@ -404,6 +425,7 @@ TEST_MAIN()
         TEST(a_damaged_backup_is_not_an_empty_topic),
         TEST(offsets_that_a_log_cannot_have_are_invalid),
         TEST(pages_are_bounded_and_complete),
+        TEST(a_share_group_is_listed_with_its_start_offsets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
