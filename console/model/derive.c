@@ -60,6 +60,14 @@ static bool is_still_committed(const struct model_group *g, const struct model_o
                MAX(group_activity_rebalanced_ms(g), g->offsets_read_ms - RECENT_MS);
 }
 
+/* Brokers do not mark mirrored start offsets. A mirror moves them until the group's first member
+ * raises its epoch. */
+static bool follows_mirror(const struct model_group *g, const struct model_topic *topic)
+{
+    enum { FIRST_EPOCH = 1 };
+    return topic != NULL && topic->mirror != NULL && g->epoch == FIRST_EPOCH;
+}
+
 static void derive_group(const struct model *m, struct model_group *g)
 {
     const struct model_topic *topic = NULL;
@@ -81,6 +89,8 @@ static void derive_group(const struct model *m, struct model_group *g)
             o->ends_read_ms = p == NULL ? 0 : model_sampled_ms(m, p, p->sampled_ms);
             o->end_offset = high_watermark_is_stale(g, o, p) ? MODEL_UNKNOWN : o->end_offset;
         }
+        o->is_mirrored =
+            group_type_of(g)->has_share_state ? follows_mirror(g, topic) : o->is_mirrored;
         if (o->committed == MODEL_NONE) {
             o->lag = MODEL_NONE;
         } else if (!group_type_of(g)->has_share_state) {

@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import re
 import struct
 import threading
 import time
@@ -186,19 +187,44 @@ def test_a_group_waits_only_for_the_topics_that_its_users_may_read_or_write(pair
 @slow
 def test_an_offset_waits_for_the_copy_of_its_own_partition(pair):
     source = pair.source
-    for group in 'input.late', 'input.prompt':
-        source.command('acl', 'create', 'reader', 'read', f'group:{group}')
-    source.command('acl', 'create', 'reader', 'read', 'topic:input.*')
-    mirror = pair.start_copy('input.blocked', 'input.free')
+    source.command('acl', 'create', 'reader', 'read', 'group:input.late', 'group:input.prompt')
+    source.command('acl', 'create', 'writer', 'read', 'group:input.writer')
+    source.command('acl', 'create', 'writer', 'write', 'topic:input.blocked')
+    pair.start_copy('input.blocked', 'input.free').stop()
     producer = Producer(source.requests, 'input')
     producer.send('input.blocked', {0: [(b'k', b'v')]})
     source.requests.commit('input.late', {('input.blocked', 0): 11})
-    for offset in 1, 2:
-        source.requests.commit('input.prompt', {('input.free', 0): offset})
-        pair.wait_for_offsets(mirror, 'input.prompt')
+    for group in 'input.writer', 'input.prompt':
+        source.requests.commit(group, {('input.free', 0): 1})
+    started = time.monotonic()
+    mirror = pair.run('input.*')
+    pair.wait_for_offsets(mirror, 'input.prompt')
+    assert time.monotonic() - started >= 15, 'the ACLs released a group from a partition that was only briefly late'
+    source.requests.commit('input.prompt', {('input.free', 0): 2})
+    pair.wait_for_offsets(mirror, 'input.prompt')
     assert not pair.destination.requests.offsets('input.late')
     producer.end(True)
     pair.wait_for_offsets(mirror, 'input.late')
+
+
+@slow
+@pytest.mark.parametrize('writer', ['split-out', None], ids=['another_user', 'super_user'])
+def test_a_group_waits_for_output_that_its_own_user_does_not_write(pair, writer):
+    source, name = pair.source, writer or 'super'
+    orders, invoices, key = f'{name}.orders', f'{name}.invoices', (f'{name}.orders', 0)
+    source.command('acl', 'create', f'{name}-in', 'read', f'group:{name}', f'topic:{orders}')
+    source.command('acl', 'create', 'auditor', 'read', f'topic:{invoices}')
+    if writer:
+        source.command('acl', 'create', writer, 'write', f'topic:{invoices}')
+    mirror = pair.start_copy(orders, invoices)
+    stop_copy(pair, mirror, invoices)
+    source.requests.commit(name, {key: 5})
+    mirror.until(
+        'the status, or the offset',
+        lambda: pair.destination.requests.offsets(name) or f'group {name} wait for {invoices}-0' in mirror.log(),
+        120,
+    )
+    assert not pair.destination.requests.offsets(name)
 
 
 @slow
@@ -271,9 +297,11 @@ def test_a_share_group_finishes_its_records_on_the_destination(pair):
         mirror.until(
             'the start offset', lambda offset=offset: start_offsets(pair.destination, 'workers') == {'jobs': offset}
         )
+    assert re.search(r'workers .* mirrored', pair.destination.command('group', 'list'))
     mirror.stop()
     set_start_offset(pair.source, 'workers', 'jobs', 4)
     assert '1 group' in pair.promote('jobs')
+    assert re.search(r'workers .* idle', pair.destination.command('group', 'list'))
     worker = ShareConsumer(resources.register(Requests(pair.destination)), 'workers', 'jobs', 0)
     assert worker.poll(set(range(4, 10))) and min(worker.received) == 4
 

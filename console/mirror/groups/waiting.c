@@ -3,8 +3,9 @@
  * Happy path: after the offsets, a sample reads the source's ends, and waits a moment for the copy.
  * A group that is still held keeps the offsets, and a later sample commits them.
  *
- * Failure modes: a partition whose end is unknown, or whose copy has stopped, holds the groups that
- * read it or may write it. Without the source's ACLs, that is every group. */
+ * Failure modes: a partition that is late, whose end is unknown, or whose copy has stopped, holds
+ * every group. After OVERDUE_MS, the source's ACLs release those that neither read it nor may write
+ * it. They are no proof, so they play no part while the copy keeps up. */
 #include "common/wire/message_keys.h"
 #include "common/wire/messages/describe_acls.h"
 #include "console/mirror/groups/groups_internal.h"
@@ -12,6 +13,7 @@
 
 enum {
     AWAIT_MS = 1000, /* An idle partition confirms its end with the next Fetch response. */
+    OVERDUE_MS = 15000,
     ACLS_WHILE_HELD_MS = 5000,
     ACLS_AFTER_FAILURE_MS = 60000,
     ACLS_INTERVAL_MS = 300000,
@@ -191,24 +193,44 @@ static void on_acls(struct call *call, const struct client_result *result)
         }
     }
     write_scope_update(s->scope, acls.items, (size_t)acls.count);
+    HASH_FOREACH(group, s->groups) {
+        if (group->has_any_offset) {
+            write_scope_add_group(s->scope, group->name);
+        }
+    }
     s->scope_sample = s->number;
     if (!had_scope && acls.count > 0) {
         mirror_log(call->mirror, false,
-                   "a group that the source's ACLs name waits only for the topics that it reads, "
-                   "and that its users may write");
+                   "a topic that falls behind does not hold the offsets of groups that the "
+                   "source's ACLs assign to other applications");
     }
 }
 
+static bool is_overdue(const struct mirror *m, const struct offset_set *offsets)
+{
+    return offsets->sample != 0 && mirror_now_ms(m) - offsets->read_ms >= OVERDUE_MS;
+}
+
+static bool has_overdue_offsets(const struct mirror *m)
+{
+    HASH_FOREACH(group, m->sampler->groups) {
+        if (is_overdue(m, &group->waiting)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A denied request is a line in the source's log, so it is repeated only if it would help. */
-static bool needs_acls(struct mirror *m)
+static bool needs_acls(const struct mirror *m)
 {
     const struct sampler *s = m->sampler;
     int64_t age_ms = mirror_now_ms(m) - s->scope_asked_ms;
     if (s->has_scope_failed) {
-        return age_ms >= ACLS_AFTER_FAILURE_MS && may_hold_groups(m);
+        return age_ms >= ACLS_AFTER_FAILURE_MS && has_overdue_offsets(m);
     }
     return s->scope_sample == 0 || age_ms >= ACLS_INTERVAL_MS ||
-           (age_ms >= ACLS_WHILE_HELD_MS && may_hold_groups(m));
+           (age_ms >= ACLS_WHILE_HELD_MS && has_overdue_offsets(m));
 }
 
 enum step_result groups_read_acls(struct mirror *m)
@@ -340,8 +362,8 @@ static const struct partition *find_holder(struct mirror *m, const struct late_t
 static bool is_ready(struct mirror *m, const struct late_topics *late,
                      const struct sampled_group *group, const struct offset_set *offsets)
 {
-    return find_holder(m, late, group, offsets, m->sampler->scope_sample >= offsets->sample) ==
-           NULL;
+    bool uses_acls = is_overdue(m, offsets) && m->sampler->scope_sample >= offsets->sample;
+    return find_holder(m, late, group, offsets, uses_acls) == NULL;
 }
 
 static void choose_offsets(struct mirror *m, const struct late_topics *late,
@@ -356,7 +378,7 @@ static void choose_offsets(struct mirror *m, const struct late_topics *late,
     } else if (is_ready(m, late, group, &group->waiting)) {
         group->sending = &group->waiting;
     }
-    /* No partition is to blame if the group only waits for the next read of the ACLs. */
+    /* No partition is to blame if the ACLs are about to release the group. */
     group->holder = find_holder(m, late, group, &group->latest, !m->sampler->has_scope_failed);
 }
 

@@ -14,7 +14,6 @@ struct grant {
 /* A literal name or a prefix, with the principals who may read such groups or write such topics. */
 struct pattern {
     UT_hash_handle hh;
-    uint64_t update; /* The last one that had any ACL for it. */
     struct grant *grants;
     char name[];
 };
@@ -27,6 +26,7 @@ struct resources {
 struct write_scope {
     struct resources groups;
     struct resources topics;
+    struct grant *consumers; /* The users whom an ACL names as the readers of an existing group. */
     uint64_t update;
     size_t entry_count;
 };
@@ -36,16 +36,21 @@ struct write_scope *write_scope_new(void)
     return mem_zalloc(sizeof(struct write_scope));
 }
 
+static void free_grants(struct grant *table)
+{
+    struct grant *first = table;
+    HASH_CLEAR(hh, table);
+    HASH_FOREACH(grant, first) {
+        mem_free(grant);
+    }
+}
+
 static void free_patterns(struct pattern *table)
 {
     struct pattern *first = table;
     HASH_CLEAR(hh, table);
     HASH_FOREACH(pattern, first) {
-        struct grant *grants = pattern->grants;
-        HASH_CLEAR(hh, pattern->grants);
-        HASH_FOREACH(grant, grants) {
-            mem_free(grant);
-        }
+        free_grants(pattern->grants);
         mem_free(pattern);
     }
 }
@@ -56,6 +61,7 @@ void write_scope_free(struct write_scope *scope)
     free_patterns(scope->groups.prefixes);
     free_patterns(scope->topics.literals);
     free_patterns(scope->topics.prefixes);
+    free_grants(scope->consumers);
     mem_free(scope);
 }
 
@@ -73,14 +79,14 @@ static struct pattern *get_pattern(struct write_scope *scope, struct pattern **t
     return pattern;
 }
 
-static void add_grant(struct write_scope *scope, struct pattern *pattern, const char *principal)
+static void add_grant(struct write_scope *scope, struct grant **table, const char *principal)
 {
     size_t size = strlen(principal);
-    struct grant *grant = HASH_GET(pattern->grants, principal, size);
+    struct grant *grant = HASH_GET(*table, principal, size);
     if (grant == NULL) {
         grant = mem_zalloc(sizeof *grant + size + 1);
         memcpy(grant->principal, principal, size + 1);
-        HASH_ADD_KEYPTR(hh, pattern->grants, grant->principal, size, grant);
+        HASH_ADD_KEYPTR(hh, *table, grant->principal, size, grant);
         scope->entry_count++;
     }
     grant->update = scope->update;
@@ -92,13 +98,12 @@ static void add_acl(struct write_scope *scope, const struct acl *acl)
     struct resources *resources = is_group ? &scope->groups : &scope->topics;
     /* A vendor's own kind of pattern or right may cover anything. */
     bool is_known = acl->pattern_type == ACL_LITERAL || acl->pattern_type == ACL_PREFIXED;
-    struct pattern *pattern = get_pattern(
-        scope, acl->pattern_type == ACL_PREFIXED ? &resources->prefixes : &resources->literals,
-        is_known ? acl->resource_name : "*");
-    pattern->update = scope->update;
     if (acl->permission_type != ACL_DENY &&
         (acl->operation <= ACL_ALL || acl->operation == (is_group ? ACL_READ : ACL_WRITE))) {
-        add_grant(scope, pattern, acl->principal);
+        struct pattern *pattern = get_pattern(
+            scope, acl->pattern_type == ACL_PREFIXED ? &resources->prefixes : &resources->literals,
+            is_known ? acl->resource_name : "*");
+        add_grant(scope, &pattern->grants, acl->principal);
     }
 }
 
@@ -117,7 +122,6 @@ struct search {
     const struct write_scope *scope;
     struct arena *arena;
     struct user_set users;
-    bool has_acl;   /* A current ACL covers the resource. */
     bool has_grant; /* A current ACL gives the right. */
 };
 
@@ -126,7 +130,6 @@ static void add_users(struct search *search, const struct pattern *pattern)
     if (pattern == NULL) {
         return;
     }
-    search->has_acl |= pattern->update == search->scope->update;
     HASH_FOREACH(grant, pattern->grants) {
         /* The members of a role or of a group of users are not in the ACLs. */
         search->users.has_anyone |=
@@ -148,33 +151,47 @@ static void add_named_users(struct search *search, const struct resources *resou
 
 DEFINE_ORDER(compare_users, const char *, strcmp(*a, *b))
 
-static struct user_set finish_search(struct search *search, bool is_known)
+/* An administrator may read every group and write every topic, while their application is a super
+ * user without ACLs. A right to all of them therefore does not show whose resource this is. */
+static struct user_set find_users(const struct write_scope *scope,
+                                  const struct resources *resources, const char *name,
+                                  struct arena *arena)
 {
-    ARRAY_SORT(search->users.items, search->users.count, compare_users);
-    search->users.has_anyone |= !is_known || search->scope->entry_count >= GRANTS_MAX;
-    return search->users;
+    struct search search = {.scope = scope, .arena = arena};
+    add_named_users(&search, resources, name);
+    search.users.has_anyone |= !search.has_grant || scope->entry_count >= GRANTS_MAX;
+    add_users(&search, HASH_GET(resources->literals, "*", 1));
+    ARRAY_SORT(search.users.items, search.users.count, compare_users);
+    return search.users;
 }
 
-/* A monitoring user may read every group, while the group's application is a super user without
- * ACLs. A right to all groups therefore does not show whose group this is. */
+void write_scope_add_group(struct write_scope *scope, const char *group)
+{
+    LOCAL_ARENA(arena);
+    struct search search = {.scope = scope, .arena = &arena};
+    add_named_users(&search, &scope->groups, group);
+    FOR_EACH_ITEM(user, search.users) {
+        add_grant(scope, &scope->consumers, *user);
+    }
+}
+
 struct user_set write_scope_find_readers(const struct write_scope *scope, const char *group,
                                          struct arena *arena)
 {
-    struct search search = {.scope = scope, .arena = arena};
-    add_named_users(&search, &scope->groups, group);
-    bool has_owner = search.has_grant;
-    add_users(&search, HASH_GET(scope->groups.literals, "*", 1));
-    return finish_search(&search, has_owner);
+    return find_users(scope, &scope->groups, group, arena);
 }
 
-/* With allow.everyone.if.no.acl.found, anyone may write a topic that has no ACL. */
+/* An application reads orders as billing-in, and writes invoices as billing-out. No ACL connects
+ * the two users, so a writer without a group may be producing for any group. */
 struct user_set write_scope_find_writers(const struct write_scope *scope, const char *topic,
                                          struct arena *arena)
 {
-    struct search search = {.scope = scope, .arena = arena};
-    add_named_users(&search, &scope->topics, topic);
-    add_users(&search, HASH_GET(scope->topics.literals, "*", 1));
-    return finish_search(&search, search.has_acl);
+    struct user_set writers = find_users(scope, &scope->topics, topic, arena);
+    FOR_EACH_ITEM(user, writers) {
+        const struct grant *consumer = HASH_GET(scope->consumers, *user, strlen(*user));
+        writers.has_anyone |= consumer == NULL || consumer->update != scope->update;
+    }
+    return writers;
 }
 
 bool write_scope_may_write(const struct user_set *readers, const struct user_set *writers)

@@ -1,7 +1,9 @@
 /* Tells from the source's ACLs which topics the application of a group may write. No I/O.
  *
- * The application is taken to be the users who may read the group. Every doubt counts as "may
- * write", so denials and hosts are ignored. */
+ * The application is taken to be the users who may read the group. It may also produce as another
+ * user, or as a super user, which no ACL shows. A topic is therefore out of its scope only if it
+ * belongs to other applications: an ACL names it for writing, and each of its writers has a group
+ * of its own. Every doubt counts as "may write", so denials and hosts are ignored. */
 #pragma once
 
 #include "common/acl/acl.h"
@@ -21,6 +23,8 @@ void write_scope_free(struct write_scope *scope);
  * operator may cut a producer off before a failover, while its last records have yet to be copied.
  */
 void write_scope_update(struct write_scope *scope, const struct acl *acls, size_t count);
+/* Call this after each update for each group that has offsets on the source. */
+void write_scope_add_group(struct write_scope *scope, const char *group);
 struct user_set write_scope_find_readers(const struct write_scope *scope, const char *group,
                                          struct arena *arena);
 struct user_set write_scope_find_writers(const struct write_scope *scope, const char *topic,

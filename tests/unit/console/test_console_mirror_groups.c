@@ -100,7 +100,7 @@ static void offsets_are_equal_only_with_their_metadata(UNUSED void **state)
 
 /* Each ACL is "PRINCIPAL OPERATION NAME", and they are separated by commas. The operations are
  * r (read a group), d (describe it), w (write a topic), a (all on it), t (read it) and n (deny
- * writing it). A name that ends in "-" is a prefix. */
+ * writing it). A name that ends in "-" is a prefix. The groups app-g and b-g exist. */
 static void update_scope(struct write_scope *scope, const char *text)
 {
     LOCAL_ARENA(arena);
@@ -122,6 +122,8 @@ static void update_scope(struct write_scope *scope, const char *text)
                          .principal = principal};
     }
     write_scope_update(scope, acls, count);
+    write_scope_add_group(scope, "app-g");
+    write_scope_add_group(scope, "b-g");
 }
 
 static bool may_write(const struct write_scope *scope)
@@ -132,31 +134,41 @@ static bool may_write(const struct write_scope *scope)
     return write_scope_may_write(&readers, &writers);
 }
 
+#define OTHER_APPLICATION "User:b r b-g,User:b w app-t"
+
 static void acls_tell_what_an_application_may_write(UNUSED void **state)
 {
     static const struct {
         const char *acls;
         bool expected;
     } cases[] = {
-        {"User:a r app-g,User:b w app-t", false},
-        {"User:a r app-,User:b w *", false},
-        {"User:a r app-g,User:a t app-t,User:a w other", false},
-        {"User:a r app-g,User:b d app-g,User:b w app-t", false},
-        {"User:a r app-g,User:a w app-t", true},
-        {"User:a r app-g,User:a w app-", true},
-        {"User:a r app-g,User:a a *", true},
-        {"User:a r app-g,User:a w app-t,User:a n app-t", true},
-        {"User:a r app-g,User:b r *,User:b w app-t", true},
-        /* The ACLs do not tell. */
-        {"", true},
+        {"User:a r app-g," OTHER_APPLICATION, false},
+        {"User:a r app-,User:b r b-,User:b w app-", false},
+        {"User:a r app-g,User:a t app-t,User:a w other," OTHER_APPLICATION, false},
+        {"User:a r app-g,User:b d app-g," OTHER_APPLICATION, false},
+        {"User:a r app-g,User:a w app-t," OTHER_APPLICATION, true},
+        {"User:a r app-g,User:a w app-," OTHER_APPLICATION, true},
+        {"User:a r app-g,User:a a *," OTHER_APPLICATION, true},
+        {"User:a r app-g,User:a w app-t,User:a n app-t," OTHER_APPLICATION, true},
+        {"User:a r app-g,User:b r *," OTHER_APPLICATION, true},
+        /* The application may produce as a user who has no group. */
+        {"User:a r app-g,User:b w app-t", true},
+        {"User:a r app-g,User:b r unused,User:b w app-t", true},
+        {"User:a r app-g,User:c w app-t," OTHER_APPLICATION, true},
+        {"User:a r app-g,User:c w *," OTHER_APPLICATION, true},
+        /* It may produce as a super user, or to a topic that is open to all. */
         {"User:a r app-g", true},
-        {"User:b w app-t", true},
-        {"User:a r *,User:b w app-t", true},
-        {"User:a d app-g,User:b w app-t", true},
-        {"User:* r app-g,User:b w app-t", true},
-        {"User:a r app-g,User:* w app-t", true},
-        {"Group:a r app-g,User:b w app-t", true},
-        {"User:a r app-g,RedpandaRole:b w app-t", true},
+        {"User:a r app-g,User:b r b-g,User:b t app-t", true},
+        {"User:a r app-g,User:b r b-g,User:b w *", true},
+        /* The ACLs do not tell whose group it is, or who the users are. */
+        {"", true},
+        {OTHER_APPLICATION, true},
+        {"User:a r *," OTHER_APPLICATION, true},
+        {"User:a d app-g," OTHER_APPLICATION, true},
+        {"User:* r app-g," OTHER_APPLICATION, true},
+        {"User:a r app-g,User:* r b-g,User:* w app-t", true},
+        {"Group:a r app-g," OTHER_APPLICATION, true},
+        {"User:a r app-g,RedpandaRole:b r b-g,RedpandaRole:b w app-t", true},
     };
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct write_scope *scope = write_scope_new();
@@ -171,9 +183,10 @@ static void acls_tell_what_an_application_may_write(UNUSED void **state)
 static void a_revoked_right_still_counts(UNUSED void **state)
 {
     static const char *const changes[][2] = {
-        {"User:a r app-g,User:a w app-t", "User:a r app-g,User:a t app-t"},
-        {"User:a r app-g,User:b w app-t", "User:a r app-g"},
-        {"User:a r app-g,User:b w app-t", "User:b w app-t"},
+        {"User:a r app-g,User:a w app-t", "User:a r app-g," OTHER_APPLICATION},
+        {"User:a r app-g,User:c w app-t", "User:a r app-g," OTHER_APPLICATION},
+        {"User:a r app-g," OTHER_APPLICATION, "User:a r app-g,User:b r b-g"},
+        {"User:a r app-g," OTHER_APPLICATION, OTHER_APPLICATION},
     };
     for (size_t i = 0; i < ARRAY_LENGTH(changes); i++) {
         struct write_scope *scope = write_scope_new();
