@@ -112,6 +112,9 @@ const struct setting_def table_cluster[] = {
            "setting is intended for tests."),
     NUMBER("internal.metadata.max.batch.size.in.bytes", INT, "8388608", 0, 0, "bytes", IGNORED,
            HIDDEN, "The maximum size of a batch of metadata records."),
+    TEXT("internal.mirror.compaction.delay.enable", BOOL, "true", IMPLEMENTED, OURS | HIDDEN,
+         "Specifies whether a mirror topic's new records wait for their source's settings before "
+         "they are compacted. This setting is intended for tests."),
     NUMBER("leader.imbalance.check.interval.seconds", LONG, "300", 1, INT64_MAX, "s", IMPLEMENTED,
            0,
            "Specifies how often the controller checks for partitions that are not led by their "

@@ -191,6 +191,7 @@ struct log_config {
     bool frees_space;       /* its records let others be deleted, so it may use reserved space */
     bool log_append_time;   /* message.timestamp.type=LogAppendTime */
     bool recompress;        /* compression.type is not "producer" */
+    bool delays_compaction; /* it is a mirror's copy, whose settings arrive after its records */
     enum batch_codec codec; /* compression.type, if recompress is set */
     int compression_level;  /* the codec's level, or COMPRESSION_DEFAULT_LEVEL */
 

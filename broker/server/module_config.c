@@ -66,6 +66,9 @@ void module_config_topic(void *ctx, const char *topic, const struct uuid *hosted
     out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
     out->is_mirror = override_of(&from, MIRROR_SOURCE_SETTING) != NULL;
     out->log = log_config_of(&settings);
+    out->log.delays_compaction =
+        out->is_mirror &&
+        settings_bool(broker->settings->values, "internal.mirror.compaction.delay.enable");
     set_tiering(topic, override_of(&from, "cleanup.policy") != NULL, &out->log);
     out->log.max_message_bytes = limit_batch_bytes(broker, settings.max_message_bytes);
     /* Kafka creates this topic without the override (internal_topics.c). */

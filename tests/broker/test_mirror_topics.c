@@ -704,12 +704,14 @@ static void compaction_removes_markers_in_time(UNUSED void **state)
     OK(mirror_send_records(f, 0, 1, 0));
     OK(mirror_send_marker(f, 1, 10, 0));
     OK(mirror_send_records(f, 10, 11, 0));
-    brokers_run(f->cluster, 10000);
+    brokers_run(f->cluster, 25000); /* The source's settings may still be on their way. */
+    EXPECT(mirror_read(f, 0), "0-0 m9 10-10");
+    brokers_run(f->cluster, 15000);
     EXPECT(mirror_read(f, 0), "m9 10-10");
     OK(mirror_send_marker(f, 11, 20, 0));
-    brokers_run(f->cluster, 30000);
+    brokers_run(f->cluster, 60000);
     OK(mirror_send_placeholder(f, 20, 25, 0)); /* This causes another pass. */
-    brokers_run(f->cluster, 10000);
+    brokers_run(f->cluster, 40000);
     EXPECT(mirror_read(f, 0), "10-10 -");
     OK(mirror_send_records(f, 25, 26, 0));
 }

@@ -424,6 +424,8 @@ static void set_log_internals(struct server *server)
     /* Segments get a checkpoint after nearly every batch, or none at all. */
     set_number(server, "internal.log.checkpoint.bytes",
                random_chance(run, 25) ? INT32_MAX : 16 << random_below(run, 7));
+    /* The faults would be over before the first compaction of a mirror topic. */
+    set(server, "internal.mirror.compaction.delay.enable", "false");
     /* The scrubber is off, or takes from one batch to a whole segment in each step. */
     set_number(server, "log.scrubber.io.max.bytes.per.second",
                random_chance(run, 25) ? 0 : INT64_C(1) << random_below(run, 24));

@@ -160,6 +160,16 @@ bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset)
     return false;
 }
 
+/* A mirror's source goes from compact to delete, and then gets k=1 at offset 20 and k=2 at 21. Both
+ * records reach the copy up to 20 seconds before the setting does, and compaction would remove
+ * offset 20, which the source keeps. The records' timestamps do not tell when they arrived. */
+static bool awaits_settings(const struct log_view *log, const struct segment *segment)
+{
+    enum { SETTINGS_DELAY_MS = 30000 };
+    return log->config->delays_compaction &&
+           llabs(log->now_ms - segment->modified_ms) < SETTINGS_DELAY_MS;
+}
+
 struct cleanable_range policy_cleanable(const struct log_view *log, int64_t dirty_offset,
                                         int64_t limit)
 {
@@ -169,6 +179,7 @@ struct cleanable_range policy_cleanable(const struct log_view *log, int64_t dirt
         const struct segment *segment = log->segments[i];
         bool dirty = segment->end_offset > d.dirty_offset;
         if (!segment->flushed || segment->access != ACCESS_NONE || segment->end_offset > limit ||
+            (dirty && awaits_settings(log, segment)) ||
             (dirty && min_lag_ms > 0 &&
              log->now_ms - segment_largest_timestamp(segment) < min_lag_ms)) {
             break;
