@@ -4,7 +4,8 @@
  *
  * Failure modes: the destination accepts or refuses a request as a whole, so a policy against one
  * value would also keep a longer retention out. After a refusal, the changes are therefore made one
- * at a time, and planned again after each. The next pass tries the refused ones again. */
+ * at a time, and planned again after each. The next pass tries the refused ones again. A mirror
+ * that may not write, as in a preview, has the same changes validated. */
 #include "console/mirror/topic_changes.h"
 
 #include "common/base/quantity.h"
@@ -30,7 +31,9 @@ struct update {
     struct mirror_settings refused; /* Each value is a text such as "retention.ms=5: ERROR". */
     struct mirror_settings sent;    /* The changes of the outstanding request. */
     bool is_one_by_one;
-    int16_t replicas; /* Of the outstanding CreateTopics request. */
+    bool only_validates;
+    struct mirror_settings validated; /* Part of `copy`, but not in effect on the destination. */
+    int16_t replicas;                 /* Of the outstanding CreateTopics request. */
     bool has_problem;
 };
 
@@ -410,11 +413,15 @@ static void finish_settings(struct mirror *m, struct update *u,
     bool lacks_partitions =
         t->sides[DESTINATION].partition_count < t->sides[SOURCE].partition_count;
     /* This pass may have read the source's settings before the old records were written. */
-    t->awaits_settings = t->pass_ms < t->old_records_ms;
-    if (t->awaits_settings) {
+    bool is_outdated = t->pass_ms < t->old_records_ms;
+    bool lacks_changes = u->validated.count > 0;
+    t->awaits_settings = is_outdated || (t->awaits_settings && lacks_changes);
+    if (is_outdated) {
         mirror_refresh_topic(m, t);
+    } else if (lacks_changes) {
+        t->settings_due_ms = 0;
     }
-    t->matches_source = !lacks_partitions;
+    t->matches_source = !lacks_partitions && !lacks_changes;
     if (!lacks_partitions) {
         end_update(m, u, NULL);
     } else if (m->may_write) {
@@ -439,7 +446,12 @@ static void on_settings_changed(struct call *call, const struct client_result *r
         return;
     }
     const char *changes = format_changes(&u->sent, TEXT_BUFFER);
-    if (outcome == OUTCOME_ACCEPTED) {
+    if (outcome == OUTCOME_ACCEPTED && u->only_validates) {
+        FOR_EACH_ITEM(change, u->sent) {
+            mirror_settings_put(&u->validated, *change, &m->topic_job.arena);
+        }
+        assume_changes(m, u, &u->sent);
+    } else if (outcome == OUTCOME_ACCEPTED) {
         mirror_log(m, false, "topic %s: set %s", u->topic->name, changes);
         assume_changes(m, u, &u->sent);
     } else if (strstr(why, MIRROR_SOURCE_SETTING) != NULL) {
@@ -468,14 +480,6 @@ static void change_settings(struct mirror *m, struct update *u)
      * each key. The copy must stop compacting before they arrive. */
     t->awaits_settings |= plan.keeps_less && u->refused.count == 0;
     t->matches_source = false;
-    if (!m->may_write) {
-        assume_changes(m, u, &plan.changes);
-        store_comparison(u);
-        update_notice(m, u, &plan);
-        end_update(m, u, NULL);
-        t->settings_due_ms = 0;
-        return;
-    }
     u->sent =
         (struct mirror_settings){plan.changes.items, u->is_one_by_one ? 1 : plan.changes.count};
     struct call *call = new_call(m, u, on_settings_changed);
@@ -483,13 +487,22 @@ static void change_settings(struct mirror *m, struct update *u)
         MIRROR_CALL_BODY(call, incremental_alter_configs_request);
     struct incremental_alter_configs_request_resource *out =
         PUSH_ITEM(&call->arena, body->resources);
+    body->validate_only = u->only_validates;
     out->resource_type = MIRROR_RESOURCE_TOPIC;
     out->resource_name = wire_str(t->name);
     /* The controller refuses this, and so the whole change, once the topic is promoted. */
     *PUSH_ITEM(&call->arena, out->configs) = (struct incremental_alter_configs_request_config){
         .name = wire_str(MIRROR_SOURCE_SETTING),
         .value = wire_str(mirror_source_format(&t->mark, &call->arena))};
+    /* A change may depend on an earlier one, as min.compaction.lag.ms does on its maximum. */
+    struct mirror_settings changes = {0};
+    FOR_EACH_ITEM(setting, u->validated) {
+        mirror_settings_put(&changes, *setting, &call->arena);
+    }
     FOR_EACH_ITEM(setting, u->sent) {
+        mirror_settings_put(&changes, *setting, &call->arena);
+    }
+    FOR_EACH_ITEM(setting, changes) {
         *PUSH_ITEM(&call->arena, out->configs) = (struct incremental_alter_configs_request_config){
             .name = wire_str(setting->name), .value = wire_str(setting->value)};
     }
@@ -517,7 +530,8 @@ void topic_changes_start(struct mirror *m, struct topic *t)
     struct arena *arena = &m->topic_job.arena;
     struct update *u = arena_alloc(arena, sizeof *u);
     const struct mirror_settings *copy = t->sides[DESTINATION].settings;
-    *u = (struct update){t, t->state, .overrides = m->options.overrides};
+    *u = (struct update){t, t->state, .overrides = m->options.overrides,
+                         .only_validates = !m->may_write};
     if (!m->options.is_for_promotion) {
         t->chosen_settings =
             mirror_settings_to_mask(&u->overrides, m->options.replication_factor > 0);
