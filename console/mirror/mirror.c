@@ -91,6 +91,8 @@ enum err mirror_new(struct uv_loop_s *loop, const struct mirror_options *options
     struct mirror_patterns exclusions;
     RETURN_IF_ERROR(
         mirror_selection_parse_exclusions(options->excluded, &arena, &exclusions, text));
+    RETURN_IF_ERROR(
+        mirror_selection_check_patterns(options->patterns, options->pattern_count, text));
     RETURN_IF_ERROR(mirror_settings_check_overrides(&options->overrides, text));
     struct mirror_cluster clusters[SIDE_COUNT] = {0};
     enum err error = connect_cluster(loop, options->source, SOURCE, &clusters[SOURCE], text);

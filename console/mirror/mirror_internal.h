@@ -109,9 +109,8 @@ struct partition {
     int64_t previous_sampled_end;
     int64_t sampled_start;
     bool has_reached_sample;
-    bool has_unstable_offset; /* The sample lacks a group's offset, as in an open transaction. */
-    int64_t offsets_time_ms;  /* The Unix time at which the last applied sample began, or 0. */
-    int64_t trimmed_start;    /* The destination's log start offset after the last trim. */
+    int64_t offsets_time_ms; /* The Unix time at which the last applied sample began, or 0. */
+    int64_t trimmed_start;   /* The destination's log start offset after the last trim. */
 };
 
 /* A topic that matches the patterns on either cluster. It lives as long as the mirror. */
@@ -255,6 +254,7 @@ struct mirror_cluster {
 struct mirror {
     struct mirror_options options;
     struct mirror_patterns exclusions;
+    struct mirror_patterns unused_exclusions; /* They matched no topic at the start. */
     struct arena exclusion_arena;
     uv_timer_t tick;
     uv_timer_t wake; /* Runs the jobs and the copy once after any number of responses. */

@@ -29,6 +29,50 @@ static bool is_regular_expression(const char *pattern)
            strstr(pattern, "_.*") != NULL;
 }
 
+#define SYNTAX_ADVICE                                                                              \
+    "Regular expressions do not work; write * for any text, and [.] for a dot before it"
+
+enum err mirror_selection_check_patterns(const char *const *patterns, int pattern_count,
+                                         struct err_text *text)
+{
+    FOR_EACH(pattern, patterns, pattern_count) {
+        if (!has_shell_syntax(*pattern) || is_regular_expression(*pattern)) {
+            return ERR_FAIL(text, ERR_INVALID,
+                            "topic %.200s: expected names or shell patterns, each as a word of its "
+                            "own, as in orders 'shop.*'. " SYNTAX_ADVICE,
+                            *pattern);
+        }
+    }
+    return ERR_NONE;
+}
+
+/* Returns the pattern with `replacement` for each ".*". */
+static const char *replace_dot_star(const char *pattern, const char *replacement,
+                                    struct arena *arena)
+{
+    LOCAL_BYTES(text);
+    for (const char *at = strstr(pattern, ".*"); at != NULL; at = strstr(pattern, ".*")) {
+        bytes_printf(&text, "%.*s%s", (int)(at - pattern), pattern, replacement);
+        pattern = at + strlen(".*");
+    }
+    bytes_printf(&text, "%s", pattern);
+    return arena_strdup(arena, (const char *)text.data);
+}
+
+bool mirror_selection_is_ambiguous(const char *exclusion, const char *name, struct err_text *advice)
+{
+    LOCAL_ARENA(arena);
+    const char *as_expression = replace_dot_star(exclusion, "*", &arena);
+    if (fnmatch(exclusion, name, 0) == 0 || fnmatch(as_expression, name, 0) != 0) {
+        return false;
+    }
+    err_set(advice,
+            "--exclude %.80s would match it only as a regular expression; write '%.80s' to leave "
+            "the topic out, or '%.80s' to copy it",
+            exclusion, as_expression, replace_dot_star(exclusion, "[.]*", &arena));
+    return true;
+}
+
 enum err mirror_selection_parse_exclusions(const char *list, struct arena *arena,
                                            struct mirror_patterns *out, struct err_text *text)
 {
@@ -39,8 +83,7 @@ enum err mirror_selection_parse_exclusions(const char *list, struct arena *arena
         if (!has_shell_syntax(pattern) || is_regular_expression(pattern)) {
             return ERR_FAIL(text, ERR_INVALID,
                             "--exclude %.200s: expected topic names or shell patterns, separated "
-                            "by commas, as in 'tmp,*.private'. Regular expressions do not work; "
-                            "write * for any text, and [.] for a dot before it",
+                            "by commas, as in 'tmp,*.private'. " SYNTAX_ADVICE,
                             pattern);
         }
         if (pattern[0] != '\0') {

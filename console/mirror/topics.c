@@ -46,19 +46,34 @@ static bool is_marked_for_source(const struct mirror *m, const struct topic *t)
     return str_equal(t->mark.cluster_id, admin_client_cluster_id(m->clusters[SOURCE].control));
 }
 
-/* Returns the state, and sets `problem` for the states that have one. */
-static enum mirror_topic_state judge_topic(const struct mirror *m, const struct topic *t,
-                                           char problem[TEXT_MAX])
+/* Judges a topic that only the source has. */
+static enum mirror_topic_state judge_new_topic(const struct mirror *m, const struct topic *t,
+                                               char problem[TEXT_MAX])
 {
-    bool is_on_source = t->sides[SOURCE].exists;
-    if (!t->sides[DESTINATION].exists && is_on_source && t->was_promoted) {
+    if (t->was_promoted) {
         /* An operator may want to undelete it, which a new topic of that name would prevent. */
         text_format(problem, "it was promoted and then deleted on the destination; to copy it "
                              "again, restart the mirror");
         return MIRROR_TOPIC_REFUSED;
     }
+    /* MirrorMaker's "payroll.*" keeps payroll_2026 on the source, which may be a legal duty. */
+    FOR_EACH_ITEM(exclusion, m->unused_exclusions) {
+        struct err_text advice;
+        if (mirror_selection_is_ambiguous(*exclusion, t->name, &advice)) {
+            text_format(problem, "%s", advice.text);
+            return MIRROR_TOPIC_REFUSED;
+        }
+    }
+    return MIRROR_TOPIC_NEW;
+}
+
+/* Returns the state, and sets `problem` for the states that have one. */
+static enum mirror_topic_state judge_topic(const struct mirror *m, const struct topic *t,
+                                           char problem[TEXT_MAX])
+{
+    bool is_on_source = t->sides[SOURCE].exists;
     if (!t->sides[DESTINATION].exists) {
-        return is_on_source ? MIRROR_TOPIC_NEW : MIRROR_TOPIC_ABSENT;
+        return is_on_source ? judge_new_topic(m, t, problem) : MIRROR_TOPIC_ABSENT;
     }
     if (!t->knows_mark || m->is_own_source) {
         return MIRROR_TOPIC_UNKNOWN;
@@ -219,9 +234,10 @@ static void take_listed_topic(struct mirror *m, enum side side, struct topic *t,
     }
 }
 
-/* This is no error, because the topic may be created later. */
-static void warn_of_unused_exclusions(struct mirror *m, const struct metadata_response *response,
-                                      struct arena *arena)
+/* An unused exclusion is no error, because its topic may be created later. One that is used is
+ * taken for a shell pattern: beside shop.orders, "shop.*" is not meant to match shopping. */
+static void check_exclusions(struct mirror *m, const struct metadata_response *response,
+                             struct arena *arena)
 {
     struct mirror_patterns names = {0};
     FOR_EACH_ITEM(in, response->topics) {
@@ -231,6 +247,15 @@ static void warn_of_unused_exclusions(struct mirror *m, const struct metadata_re
         if (!ARRAY_ANY(name, names.items, names.count, fnmatch(*pattern, *name, 0) == 0)) {
             mirror_log(m, true, "--exclude %s matches no topic of the source%s", *pattern,
                        strchr(*pattern, '.') != NULL ? "; a dot matches only a dot" : "");
+            *PUSH_ITEM(&m->exclusion_arena, m->unused_exclusions) = *pattern;
+            continue;
+        }
+        HASH_FOREACH(t, m->topics) {
+            struct err_text advice;
+            if (mirror_selection_is_ambiguous(*pattern, t->name, &advice)) {
+                mirror_log(m, true, "topic %s is selected, because %s", t->name, advice.text);
+                break;
+            }
         }
     }
 }
@@ -287,7 +312,7 @@ static void on_listed(struct call *call, const struct client_result *result)
         }
     }
     if (c->listing_count == 1 && call->side == SOURCE) {
-        warn_of_unused_exclusions(m, response, &call->arena);
+        check_exclusions(m, response, &call->arena);
     }
     finish_listing(m, call->side);
 }

@@ -12,6 +12,7 @@ from tests.integration.test_mirror import Pair
 from tests.support.cluster import wait_for
 from tests.support.protocol_codec import Reader, find_api
 from tests.support.record_batch_builder import batch_of
+from tests.support.software import older_release
 
 pytestmark = pytest.mark.needs('kcat')
 slow = pytest.mark.slow
@@ -85,6 +86,19 @@ def test_a_held_policy_removes_only_what_both_policies_would(pair):
 
 
 @slow
+def test_compaction_does_not_overtake_a_new_policy(pair):
+    settings = {'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0', 'segment.ms': '1'}
+    mirror = pair.start_copy('overtaken', settings=settings)
+    pair.source.alter('overtaken', {'cleanup.policy': 'delete'})
+    wait_for('the new policy', lambda: pair.source.topic_settings('overtaken')['cleanup.policy'] == 'delete')
+    for _ in range(5):
+        pair.source.requests.produce('overtaken', {0: batch_at(0, [b'same'] * 2)}, lambda *_: None)
+        pair.wait_for_records(mirror, 'overtaken')
+    pair.wait_for_setting(mirror, 'overtaken', 'cleanup.policy', '')
+    pair.assert_equal('overtaken', 20)
+
+
+@slow
 def test_old_records_do_not_overtake_a_longer_retention(pair):
     pair.source.create('backfilled', settings={'retention.ms': str(HOUR_MS)})
     mirror = pair.run('backfilled')
@@ -135,12 +149,24 @@ def test_a_refused_retention_is_an_incident_and_costs_no_record(pair):
     pair.wait_for_report(mirror, 'refused.size', 'following', 'refuses max.message.bytes=3000000')
     assert pair.destination.topic_settings('refused.size')['retention.ms'] == str(9 * HOUR_MS)
     assert 'removes records that the source keeps' in pair.promote('refused.both', status=1)
+    previews = pair.promote(topics[0], '--dry-run', status=1), pair.run(topics[0], '--dry-run').finish(1)
+    for preview in previews:
+        assert 'refuses retention.ms=32400000: POLICY' in preview
+        assert 'topic alter' not in preview  # That command would make the copy lose records.
     pair.promote('refused.size')
 
     pair.destination.command('policy', 'delete', 'refused.both')
     pair.wait_for_setting(mirror, 'refused.both', 'retention.ms', str(9 * HOUR_MS))
     pair.promote('refused.both')
     assert pair.destination.topic_settings('refused.retention')['cleanup.policy'] == ''
+
+
+@slow
+def test_a_preview_changes_no_setting(pair):
+    pair.start_copy('previewed', settings={'retention.ms': str(HOUR_MS)}).stop()
+    pair.source.alter('previewed', {'retention.ms': '-1'})
+    assert 'retention.ms' not in pair.run('previewed', '--dry-run').finish()
+    assert pair.destination.topic_settings('previewed')['retention.ms'] == str(HOUR_MS)
 
 
 @slow
@@ -221,14 +247,43 @@ def test_a_copy_gets_the_sources_replicas_or_the_default():
         small.wait_log(topic + ': created with 1 partition and 1 replica')
 
 
+@pytest.mark.long
+@pytest.mark.upgrade
+def test_a_controller_of_the_previous_release_gives_a_copy_the_sources_replicas():
+    """That controller refuses a number above that of its brokers, instead of lowering it."""
+    source = Side(3, controllers=1).start()
+    for topic, replicas in ('one', 1), ('two', 2), ('three', 3):
+        with source.brokers[0].connect() as conn:
+            wait_for('the brokers', lambda: len(conn.call('Metadata', 4, Topics=[])['Brokers']) == 3)
+            assert conn.create_topic(topic, 1, replicas) == 0
+        source.wait_in_sync(topic, 1, replicas=replicas)
+    destination = Side(2, 'default.replication.factor=1', 'offsets.topic.replication.factor=1', controllers=1)
+    destination.brokers[0].software = older_release()
+    pair = Pair(source, destination.start())
+    pair.run().wait_log('up to date with 3 topics')
+    assert [count_replicas(destination, topic) for topic in ('one', 'two', 'three')] == [1, 2, 2]
+
+
 def test_exclusions_are_shell_patterns(pair):
     for topic in 'select.orders', 'select.tmp', 'select.private':
         pair.source.create(topic)
-    preview = pair.run('select.*', '--dry-run', '--exclude', 'select.tmp, *.private, selec.*').finish()
+    preview = pair.run('select.*', '--dry-run', '--exclude', 'select.tmp, *.private, other.*').finish()
     assert 'would mirror 1 topic' in preview
-    assert preview.count('matches no topic') == preview.count('--exclude selec.* matches no topic') == 1
+    assert preview.count('matches no topic') == preview.count('--exclude other.* matches no topic') == 1
     for expression in 'select.tmp|select.private', r'.*\.private':
         assert 'Regular expressions do not work' in pair.run('--dry-run', '--exclude', expression).finish(2)
+        assert 'Regular expressions do not work' in pair.run('--dry-run', expression).finish(2)
+
+
+def test_a_topic_that_only_a_regular_expression_excludes_is_not_copied(pair):
+    pair.source.create('payroll_2026')
+    preview = pair.run('payroll*', '--dry-run', '--exclude', 'payroll.*').finish(1)
+    assert re.search(r"payroll_2026 cannot be mirrored: .*'payroll\*' to leave .*'payroll\[\.\]\*' to copy", preview)
+    assert 'would mirror 1 topic' in pair.run('payroll*', '--dry-run', '--exclude', 'payroll[.]*').finish()
+    # The exclusion now works as a shell pattern.
+    pair.source.create('payroll.private')
+    preview = pair.run('payroll*', '--dry-run', '--exclude', 'payroll.*').finish()
+    assert 'warning: topic payroll_2026 is selected, because --exclude payroll.*' in preview
 
 
 @slow
