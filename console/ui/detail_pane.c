@@ -6,6 +6,7 @@
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/broker_detail.h"
 #include "console/ui/views/message_detail.h"
+#include "console/ui/views/mirrors.h"
 #include "console/ui/views/partition_detail.h"
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/security.h"
@@ -247,6 +248,25 @@ static int draw_replicas(const struct view *v, const struct model_partition *p, 
     return rows;
 }
 
+/* A mirror's message ends with the remedy, for which its column has no room. */
+static int draw_mirror(const struct view *v, const struct row *row, struct screen *s,
+                       struct area body)
+{
+    enum { ROWS = 8 };
+    struct view_head h = {0};
+    if (body.rows < ROWS + MIN_TABLE_ROWS) {
+        return 0;
+    }
+    mirrors_describe_topic(v->model, row->item, &h);
+    struct panel_frame frame = {.title = row->id.name};
+    struct area rest = panel_draw(s, bottom_rows(body, ROWS), frame);
+    for (int i = 0; i < h.count && rest.rows > 0; i++) {
+        rest = bottom_rows(rest,
+                           rest.rows - panel_draw_text(s, rest, h.lines[i].style, h.lines[i].text));
+    }
+    return ROWS;
+}
+
 static int draw_row_pane(const struct view *v, const struct row *row, struct screen *s,
                          struct area body)
 {
@@ -292,6 +312,7 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     }
     return v->ops->details != NULL          ? draw_details(v, row, s, body)
            : v->ops->pane == PANE_PARTITION ? partition_draw_details(v, s, body)
-           : row != NULL                    ? draw_row_pane(v, row, s, body)
-                                            : 0;
+           : row == NULL                    ? 0
+           : v->ops->rows == OBJECT_TOPIC && mirrors_are_listed(v) ? draw_mirror(v, row, s, body)
+                                                                   : draw_row_pane(v, row, s, body);
 }

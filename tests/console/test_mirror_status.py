@@ -81,6 +81,7 @@ class Reports(Destination):
         self.assertRegex(self.barnabas('client', 'list', '--failures', '--format', 'csv'), 'orders.*POLICY_VIOLATION.*read-only mirror')
         listed, page = self.screens(':mirror list', 'Enter')
         self.assertRegex(listed, r'orders +west +stopped')
+        self.assertRegex(listed, r'(?m)^\W*partition 1: the source was truncated.*; delete the topic')
         self.assertNotIn('local', listed)
         self.assertIn('mirror of cluster west: stopped (1 of 2)', page)
 
