@@ -14,6 +14,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller_internal.h"
 #include "console/base/clock.h"
+#include "console/base/text_format.h"
 
 enum { MIN_PAUSE_MS = 10000, MAX_PAUSE_MS = 600000, PROMPT_CLOSE_MS = 2000 };
 /* Each forbidden API can close the connection in turn. A close fails a request twice: in flight,
@@ -114,13 +115,24 @@ static bool note_result(struct refusal *r, const struct call *c, const struct cl
     return true;
 }
 
+/* The poller's messages name the API and the broker, and so does the client's for a missing API. */
+static struct client_result shorten_error(const struct call *c, struct client_result result)
+{
+    const char *prefix = TEXT_FORMAT(": %s: ", c->api->name);
+    const char *at = result.error == ERR_UNSUPPORTED ? strstr(result.error_message, prefix) : NULL;
+    if (at != NULL) {
+        result.error_message = at + strlen(prefix);
+    }
+    return result;
+}
+
 struct client_result poll_review_result(struct call *c, const struct client_result *result)
 {
     struct model *draft = c->poll->draft;
     struct refusal *r = find_refusal(c);
     if (r == NULL || (c->is_replaced ? result->error != ERR_NONE
                                      : r->has_succeeded || !note_result(r, c, result))) {
-        return *result;
+        return shorten_error(c, *result);
     }
     void *response = arena_alloc(&c->arena, wire_message_size(c->api->response));
     if (c->api->key == WIRE_DESCRIBE_CONFIGS) {

@@ -271,6 +271,21 @@ static void add_series(struct poll *p, struct model *done)
     done->series = arena_dup(&done->arena, series, sizeof *series);
 }
 
+/* Confluent Cloud refuses DescribeLogDirs to everyone, with the error for a missing ACL. The quorum
+ * and the reassignments need the same right, so a user who can read one of them does not lack it.
+ */
+static void note_withheld_log_dirs(struct model *m)
+{
+    struct model_part *dirs = &m->parts[MODEL_LOG_DIRS];
+    bool has_right = m->parts[MODEL_QUORUM].state == MODEL_READ ||
+                     m->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
+    bool has_dirs = ARRAY_ANY(b, m->brokers, m->broker_count, b->dir_count > 0);
+    if (dirs->state == MODEL_UNAUTHORIZED && has_right && !has_dirs) {
+        dirs->state = MODEL_FAILED;
+        dirs->is_unsupported = true;
+    }
+}
+
 static void publish(struct poll *p)
 {
     report_overdue_calls(p);
@@ -284,6 +299,7 @@ static void publish(struct poll *p)
             p->draft->parts[i].state = denied ? MODEL_UNAUTHORIZED : MODEL_FAILED;
         }
     }
+    note_withheld_log_dirs(p->draft);
     struct model *done = p->draft;
     done->loading = done->first_ms == 0 && p->stage != STAGE_COUNT;
     if (p->stage == STAGE_COUNT) {

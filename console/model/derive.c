@@ -130,7 +130,7 @@ static void flag_idle_brokers(struct model *m)
             (model_is_evacuated(m, b->id) ? !leads_replicated_partition(m, b->id)
                                           : b->leader_roles == 0 && roles >= m->broker_count);
         bool may_lead_hidden =
-            model_has_hidden_replicas(m, b) || m->parts[MODEL_LOG_DIRS].state == MODEL_UNAUTHORIZED;
+            model_has_hidden_replicas(m, b) || model_part_is_refused(&m->parts[MODEL_LOG_DIRS]);
         b->idle = model_broker_responds(m, b->id) && (empty || evacuated) && !may_lead_hidden;
     }
 }

@@ -40,10 +40,18 @@ def test_topics_and_brokers(kafka):
 
 
 def test_health_names_what_it_cannot_check(kafka):
-    text = kafka.run('cluster check --sample 0', status=None).text
-    assert not re.search('critical|OffsetFetch|Metadata|ListOffsets|NOT_CONTROLLER|did not return', text), text
+    done = kafka.run('cluster check --sample 0', status=None)
+    text = done.text
+    assert done.returncode in {0, 1}, text
+    assert not re.search('OffsetFetch|Metadata|ListOffsets|NOT_CONTROLLER|did not return|has no replicas', text), text
     for api in 'DescribeLogDirs', 'DescribeQuorum', 'ListPartitionReassignments':
-        assert (api in text) != kafka.offers(api), text
+        assert text.count(api) == int(not kafka.offers(api)), text
+
+
+def test_an_unknown_group(kafka):
+    text = kafka.run('group describe nobody --sample 0', status=3).text
+    assert 'group nobody: not found' in text
+    assert 'incomplete' not in text
 
 
 def test_records(kafka):

@@ -197,7 +197,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock(faults=[{'api': 'ConsumerGroupDescribe', 'absent': True}]) as mock:
             status, table, errors = once(mock, 'groups')
             self.assertEqual(status, 0)
-            self.assertIn('ConsumerGroupDescribe: not supported by this broker', errors)
+            self.assertRegex(errors, r'ConsumerGroupDescribe, broker \d: not supported by this broker')
 
     def test_a_topic_gets_more_replicas_and_fewer(self):
         topics = [{'name': 'orders', 'partitions': 4, 'replicas': 2, 'min_insync': 1}]

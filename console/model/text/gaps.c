@@ -244,6 +244,8 @@ struct gaps gaps_find(const struct model *m, const struct gap_scope *scope)
     struct search s = {.m = m, .scope = scope};
     if (scope->group != NULL && model_find_group(m, scope->group) != NULL) {
         s.unaffected_parts = 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
+    } else if (scope->group != NULL) {
+        s.unaffected_parts = 1u << MODEL_MEMBERS; /* No group's members have been requested. */
     } else if (scope->topic != NULL || scope->broker != MODEL_NO_BROKER) {
         s.unaffected_parts = 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS;
     }
