@@ -49,6 +49,12 @@ int detail_pane_draw(struct ui *ui, struct screen *s, struct area body)
         action_panel_is_open(&ui->panel, &ui->action)) {
         return picker_rows;
     }
+    FOR_EACH_EXTENSION(x, v->ops, pane) {
+        int rows = (*x)->pane(v, row, s, body);
+        if (rows > 0) {
+            return rows;
+        }
+    }
     return v->ops->details != NULL ? draw_details(v, row, s, body)
            : v->ops->pane != NULL  ? v->ops->pane(v, row, s, body)
                                    : 0;

@@ -242,6 +242,7 @@ struct view_extension {
     void (*add_columns)(struct view *v);
     bool (*hides_row)(const struct view *v, const struct row *row);
     void (*head)(const struct view *v, struct view_head *h); /* Follows the view's own lines. */
+    view_pane *pane; /* Replaces the view's own pane, unless it uses no rows. */
     /* For a view that calls view_find_problem(): appends the state of the row's object to `out` and
      * returns true, if it has a problem. `out` may be NULL. */
     bool (*find_problem)(const struct row *row, char *out);

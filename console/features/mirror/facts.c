@@ -1,5 +1,6 @@
 #include "console/features/mirror/facts.h"
 
+#include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/topic_usage.h"
 
 bool mirrors_are_current(const struct model *m)
@@ -56,7 +57,25 @@ int64_t mirrors_first_copy_percent(const struct model_topic *t)
     return MIN((int64_t)(100 * (double)copied / total), 99);
 }
 
+/* Brokers do not mark a share group's mirrored start offsets. A mirror moves them until the group's
+ * first member raises its epoch. */
+static void flag_start_offsets(struct model *draft)
+{
+    enum { FIRST_EPOCH = 1 };
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
+        if (!group_type_of(g)->has_share_state) {
+            continue;
+        }
+        const struct model_topic *topic = NULL;
+        FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
+            model_consumed_partition(draft, o, &topic);
+            o->is_mirrored = topic != NULL && mirror_of(topic) != NULL && g->epoch == FIRST_EPOCH;
+        }
+    }
+}
+
 const struct feature_facts mirror_facts = {
     .cluster = &mirrors_summary_fields,
     .topic = &mirror_topic_fact_fields,
+    .derive = flag_start_offsets,
 };

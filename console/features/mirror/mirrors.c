@@ -3,6 +3,8 @@
 
 #include "common/wire/mirror.h"
 #include "console/core/snapshot/broker_status.h"
+#include "console/core/term/panel.h"
+#include "console/core/views/pane.h"
 #include "console/core/views/view.h"
 #include "console/features/mirror/facts.h"
 
@@ -92,12 +94,10 @@ static struct cell fill_cell(const struct model *m, const struct model_topic *t,
     return cell;
 }
 
-/* Adds the source, state, lag and message of the view's topic, if that is a mirror topic. */
-static void describe_topic(const struct view *v, struct view_head *out)
+/* Adds the source, state, lag and message of `t`, unless it is NULL or no mirror topic. */
+static void describe_mirror(const struct model *m, const struct model_topic *t,
+                            struct view_head *out)
 {
-    const struct model *m = v->model;
-    const struct model_topic *t =
-        v->scope.topic != NULL ? model_find_topic(m, v->scope.topic) : NULL;
     if (t == NULL || mirror_of(t) == NULL) {
         return;
     }
@@ -116,6 +116,32 @@ static void describe_topic(const struct view *v, struct view_head *out)
     }
     view_head_text(out, mirrors_has_problem(t) ? STYLE_WARNING : STYLE_NOTICE,
                    fill_cell(m, t, "message").text);
+}
+
+static void describe_topic(const struct view *v, struct view_head *out)
+{
+    if (v->scope.topic != NULL) {
+        describe_mirror(v->model, model_find_topic(v->model, v->scope.topic), out);
+    }
+}
+
+/* A mirror's message ends with the remedy, for which its column has no room. */
+static int draw_pane(const struct view *v, const struct row *row, struct screen *s,
+                     struct area body)
+{
+    enum { ROWS = 8 };
+    if (row == NULL || !are_listed(v) || body.rows < ROWS + PANE_MIN_TABLE_ROWS) {
+        return 0;
+    }
+    struct view_head h = {0};
+    describe_mirror(v->model, row->item, &h);
+    struct panel_frame frame = {.title = row->id.name};
+    struct area rest = panel_draw(s, pane_bottom_rows(body, ROWS), frame);
+    for (int i = 0; i < h.count && rest.rows > 0; i++) {
+        rest = pane_bottom_rows(
+            rest, rest.rows - panel_draw_text(s, rest, h.lines[i].style, h.lines[i].text));
+    }
+    return ROWS;
 }
 
 static void mirror_lag_value(const struct row *row, struct cell *c)
@@ -159,6 +185,7 @@ const struct view_extension mirror_in_topics = {
     .add_columns = add_columns,
     .hides_row = hides_row,
     .head = explain_states,
+    .pane = draw_pane,
     .find_problem = find_problem,
     .affects_idle_rows = true,
     .exit_status = exit_status,
