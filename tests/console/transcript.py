@@ -127,9 +127,17 @@ class RequestRecorder(Proxy):
 
     def __init__(self, changes):
         self.changes, self.keys, self.lock = changes, changing_apis(), threading.Lock()
+        self.open_connections = set()
         super().__init__({})
 
     def forward(self, client, node):
+        self.open_connections.add(client)
+        try:
+            self.forward_and_record(client, node)
+        finally:
+            self.open_connections.remove(client)
+
+    def forward_and_record(self, client, node):
         pending = b''
         for sock in client, node:
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -157,7 +165,11 @@ class RequestRecorder(Proxy):
 def order_requests(requests):
     """Consecutive requests of one API may go to several brokers at once, and may be retried."""
     runs = itertools.groupby(requests, lambda line: (line.split()[0], 'ValidateOnly' in line))
-    return [line for _, run in runs for line in sorted(set(run))]
+    lines = [line for _, run in runs for line in sorted(set(run))]
+    # After a change, the console may exit before or after it has sent its next validation.
+    while lines and 'ValidateOnly' in lines[-1] and not all('ValidateOnly' in line for line in lines):
+        lines.pop()
+    return lines
 
 
 def join_json(text):
@@ -336,6 +348,7 @@ class Transcript:
         )
 
     def take_changes(self):
+        wait_for("the console's last request is recorded", lambda: not self.proxy.open_connections)
         changes = order_requests(self.changes) + [line for take in self.services for line in take()]
         self.changes.clear()
         return changes
