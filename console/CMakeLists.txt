@@ -1,6 +1,6 @@
 # Each module depends only on those listed before it.
 module(console_base FOLDERS base USES base LINKS PkgConfig::JANSSON)
-module(console_feature FOLDERS core)
+module(console_feature FOLDERS core USES base)
 
 # The rows of the snapshot's fields are generated from the declarations of its structs; see core/snapshot/field_row.h.
 file(GLOB_RECURSE declarations CONFIGURE_DEPENDS core/*.h features/*.h core/*fields.c features/*fields.c)

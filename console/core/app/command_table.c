@@ -6,6 +6,7 @@
 #include "console/core/app/output/print_contexts.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/feature.h"
+#include "console/core/position.h"
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 
@@ -58,76 +59,45 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"contexts", "cluster list", .position = 20},
-    {"ctx", "cluster list", .position = 30},
-    {"q", "quit", .position = 310},
-    {.name = nullptr},
+static const struct feature core = {
+    .commands = commands,
+    .aliases = ALIASES({"contexts", "cluster list", .position = 20},
+                       {"ctx", "cluster list", .position = 30}, {"q", "quit", .position = 310}),
+    .options = options_general,
 };
-
-static const struct feature_grammar core_grammar = {
-    .commands = commands, .aliases = aliases, .options = options_general};
 
 enum { MAX_ROWS = 1000 };
 
-/* The rows of one type from all features, in the order of their positions. */
-struct sorted_rows {
-    struct sorted_row {
-        const void *row;
-        int position;
-    } items[MAX_ROWS];
-    int count;
-};
-
-static void insert_row(struct sorted_rows *rows, const void *row, int position)
-{
-    ASSERT(rows->count < MAX_ROWS);
-    int at = rows->count++;
-    for (; at > 0 && rows->items[at - 1].position > position; at--) {
-        rows->items[at] = rows->items[at - 1];
-    }
-    rows->items[at] = (struct sorted_row){row, position};
-}
-
-/* A table whose first row has no position comes last. */
-#define INSERT_TABLE(rows, table)                                                                  \
-    do {                                                                                           \
-        int position = INT_MAX;                                                                    \
-        for (auto row = (table); row != nullptr && row->name != nullptr; row++) {                  \
-            position = row->position != 0 ? row->position : position;                              \
-            insert_row(rows, row, position);                                                       \
-        }                                                                                          \
-    } while (false)
-
-struct collection {
-    struct sorted_rows nouns;
-    struct sorted_rows commands;
-    struct sorted_rows aliases;
-    struct sorted_rows options;
-};
+/* The rows of all features, in the order of their positions. */
+static struct {
+    struct command_noun nouns[MAX_ROWS];
+    struct command commands[MAX_ROWS];
+    struct command_alias aliases[MAX_ROWS];
+    struct parameter parameters[MAX_ROWS];
+} all;
 
 const struct parameter *command_table_parameters(const struct command *c)
 {
     return c->parameters == nullptr && c->action != nullptr ? c->action->parameters : c->parameters;
 }
 
-static void collect(struct collection *all, const struct feature_grammar *g)
+static void collect(const struct feature *f)
 {
-    INSERT_TABLE(&all->nouns, g->nouns);
-    INSERT_TABLE(&all->commands, g->commands);
-    INSERT_TABLE(&all->aliases, g->aliases);
-    INSERT_TABLE(&all->options, g->options);
-    for (const struct command *c = g->commands; c != nullptr && c->name != nullptr; c++) {
-        INSERT_TABLE(&all->options, command_table_parameters(c));
-        INSERT_TABLE(&all->options, c->shared_parameters);
+    POSITION_MERGE(all.nouns, f->nouns);
+    POSITION_MERGE(all.commands, f->commands);
+    POSITION_MERGE(all.aliases, f->aliases);
+    POSITION_MERGE(all.parameters, f->options);
+    for (const struct command *c = f->commands; c != nullptr && c->name != nullptr; c++) {
+        POSITION_MERGE(all.parameters, command_table_parameters(c));
+        POSITION_MERGE(all.parameters, c->shared_parameters);
     }
 }
 
-static void copy_options(struct parameter *to, const struct sorted_rows *all)
+/* Copies the first option of each name. */
+static void copy_options(struct parameter *to)
 {
     struct parameter *end = to;
-    FOR_EACH_ITEM(item, *all) {
-        const struct parameter *row = item->row;
+    PARAMETERS_EACH(row, all.parameters) {
         if (!str_equal(row->name, PARAMETER_ARGUMENT) && parameter_find(to, row->name) == nullptr) {
             *end++ = *row;
         }
@@ -136,18 +106,15 @@ static void copy_options(struct parameter *to, const struct sorted_rows *all)
 
 /* Copies the commands of `noun`, each followed by its forms, and returns the end of the copies.
  * If `noun` is NULL, it copies those whose name is one word. */
-static struct command *copy_commands(struct command *to, const struct sorted_rows *all,
-                                     const char *noun)
+static struct command *copy_commands(struct command *to, const char *noun)
 {
-    FOR_EACH_ITEM(item, *all) {
-        const struct command *c = item->row;
+    for (const struct command *c = all.commands; c->name != nullptr; c++) {
         if (noun != nullptr ? command_verb(c, noun) == nullptr : strchr(c->name, ' ') != nullptr) {
             continue;
         }
         *to++ = *c;
         size_t size = strlen(c->name);
-        FOR_EACH_ITEM(other, *all) {
-            const struct command *form = other->row;
+        for (const struct command *form = all.commands; form->name != nullptr; form++) {
             if (strncmp(form->name, c->name, size) == 0 && starts_with(form->name + size, " --")) {
                 *to++ = *form;
             }
@@ -158,28 +125,21 @@ static struct command *copy_commands(struct command *to, const struct sorted_row
 
 static struct grammar build_grammar()
 {
-    static struct command_noun nouns[MAX_ROWS + 1];
-    static struct command all_commands[MAX_ROWS + 1];
-    static struct command_alias all_aliases[MAX_ROWS + 1];
-    static struct parameter options[MAX_ROWS + 1];
-    struct collection all = {};
-    collect(&all, &core_grammar);
-    FEATURES_EACH(g, grammar) {
-        collect(&all, g);
+    static struct command by_noun[MAX_ROWS];
+    static struct parameter options[MAX_ROWS];
+    collect(&core);
+    for (auto f = feature_all(); *f != nullptr; f++) {
+        collect(*f);
     }
-    struct command *end = all_commands;
-    for (int i = 0; i < all.nouns.count; i++) {
-        nouns[i] = *(const struct command_noun *)all.nouns.items[i].row;
-        end = copy_commands(end, &all.commands, nouns[i].name);
+    struct command *end = by_noun;
+    for (const struct command_noun *noun = all.nouns; noun->name != nullptr; noun++) {
+        end = copy_commands(end, noun->name);
     }
-    end = copy_commands(end, &all.commands, nullptr);
+    end = copy_commands(end, nullptr);
     /* Otherwise a command lacks its noun, a form lacks its command, or a name is used twice. */
-    ASSERT(end - all_commands == all.commands.count);
-    for (int i = 0; i < all.aliases.count; i++) {
-        all_aliases[i] = *(const struct command_alias *)all.aliases.items[i].row;
-    }
-    copy_options(options, &all.options);
-    return (struct grammar){all_commands, nouns, all_aliases, options, prompt_options_run_action};
+    ASSERT(end - by_noun == FIND_INDEX(i, MAX_ROWS, all.commands[i].name == nullptr));
+    copy_options(options);
+    return (struct grammar){by_noun, all.nouns, all.aliases, options, prompt_options_run_action};
 }
 
 const struct grammar *command_table()

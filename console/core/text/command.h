@@ -2,9 +2,7 @@
  *
  * This file defines the rows and the lookups. Each feature has its rows in its feature.c, and
  * console/core/app/command_table.h merges them.
- *
- * The help lists rows in the order of their `position`. A row without one directly follows the row
- * before it in its table, so a new row needs none. */
+ * console/core/position.h gives their order in the help. */
 #pragma once
 
 #include "console/base/text_format.h"
@@ -13,7 +11,6 @@
 struct action_ops;
 struct command_call;
 struct options;
-struct placeholder;
 struct ui;
 struct view_ops;
 struct view_section;
@@ -103,16 +100,6 @@ struct command_alias {
     const char *name;
     const char *command;
     int position;
-};
-
-/* What one feature adds. It may add commands and forms to another feature's nouns and commands.
- * Each array may be NULL, and ends with a row whose name is NULL. */
-struct feature_grammar {
-    const struct command_noun *nouns;
-    const struct command *commands;
-    const struct command_alias *aliases;
-    const struct parameter *options; /* Those that set a client setting. */
-    const struct placeholder *placeholders; /* See command_completion.h. */
 };
 
 /* The rows of all features, in order. The forms of a command follow it. Each array ends with a row

@@ -87,8 +87,8 @@ static const struct placeholder *find_in(const struct placeholder *p, const char
 
 const struct placeholder *completion_find_placeholder(const char *name)
 {
-    FEATURES_EACH(grammar, grammar) {
-        const struct placeholder *p = find_in(grammar->placeholders, name);
+    FEATURES_EACH(table, placeholders) {
+        const struct placeholder *p = find_in(table, name);
         if (p != NULL) {
             return p;
         }

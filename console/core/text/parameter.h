@@ -68,7 +68,7 @@ struct parameter {
     bool is_general; /* Every command accepts it. */
     bool in_console; /* The interactive console accepts it when it is started. */
     bool at_prompt;  /* It also works at the `:` prompt. */
-    int position;    /* Among all options; see command.h. */
+    int position;    /* Among all options; see console/core/position.h. */
 };
 
 /* Loops over a table, which may be NULL. */

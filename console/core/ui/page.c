@@ -1,81 +1,50 @@
 #include "console/core/ui/page.h"
 
 #include "console/core/feature.h"
+#include "console/core/position.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/ui/ui_internal.h"
-#include "console/core/views/screens.h"
 
-enum { MAX_SUBTABS = 12 };
-
-struct page {
-    const struct tab *top;
-    struct subtab tabs[MAX_SUBTABS + 1];
-};
+enum { MAX_SUBTABS = 12, MAX_ALL_SUBTABS = 128 };
 
 bool page_has_barnabas(const struct view *v)
 {
     return !model_has_only_kafka_apis(v->model);
 }
 
-static struct page pages[PAGE_MAX_TABS + 1];
+static struct tab tabs[PAGE_MAX_TABS + 1];
+static struct subtab subtabs[MAX_ALL_SUBTABS]; /* Of all pages. */
 
-static int order_of(const struct tab *tab)
-{
-    return tab->input != INPUT_NONE ? (int)tab->input : INPUT_COUNT;
-}
+DEFINE_ORDER(by_key, struct tab, COMPARE(a->input == INPUT_NONE, b->input == INPUT_NONE),
+             COMPARE(a->input, b->input), strcmp(a->label, b->label));
 
-static void add_tab(const struct tab *tab)
+static void collect_tabs()
 {
-    int at = FIND_INDEX(i, PAGE_MAX_TABS, pages[i].top == NULL);
-    ASSERT(at >= 0);
-    for (; at > 0 && order_of(pages[at - 1].top) > order_of(tab); at--) {
-        pages[at].top = pages[at - 1].top;
-    }
-    pages[at].top = tab;
-}
-
-static void add_subtab(const struct subtab *added)
-{
-    int page = FIND_INDEX(i, PAGE_MAX_TABS,
-                          pages[i].top != NULL && str_equal(pages[i].top->label, added->tab));
-    ASSERT(page >= 0);
-    struct subtab *tabs = pages[page].tabs;
-    int at = FIND_INDEX(i, MAX_SUBTABS, tabs[i].label == NULL);
-    ASSERT(at >= 0);
-    for (; at > 0 && tabs[at - 1].position > added->position; at--) {
-        tabs[at] = tabs[at - 1];
-    }
-    tabs[at] = *added;
-}
-
-/* Returns the pages of all features, followed by one without a tab. */
-static const struct page *all_pages(void)
-{
-    if (pages[0].top != NULL) {
-        return pages;
-    }
-    FEATURES_EACH(screens, screens) {
-        for (const struct tab *t = screens->tabs; t != NULL && t->label != NULL; t++) {
-            add_tab(t);
+    int count = 0;
+    FEATURES_EACH(table, tabs) {
+        for (const struct tab *tab = table; tab->label != NULL; tab++) {
+            ASSERT(count < PAGE_MAX_TABS);
+            tabs[count++] = *tab;
         }
     }
-    FEATURES_EACH(screens, screens) {
-        for (const struct subtab *t = screens->subtabs; t != NULL && t->tab != NULL; t++) {
-            add_subtab(t);
-        }
+    ARRAY_SORT(tabs, count, by_key);
+    FEATURES_EACH(table, subtabs) {
+        POSITION_MERGE(subtabs, table);
     }
-    return pages;
 }
 
 const struct tab *page_tab_at(int index)
 {
     ASSERT(index >= 0 && index <= PAGE_MAX_TABS);
-    return all_pages()[index].top;
+    if (tabs[0].label == NULL) {
+        collect_tabs();
+    }
+    return tabs[index].label != NULL ? &tabs[index] : NULL;
 }
 
-/* A sub-tab and its page. Both are NULL for a view that is on no page. */
+/* A sub-tab, and the tab on whose page it is. Both are NULL for a view that is on no page. */
 struct place {
-    const struct page *page;
+    const struct tab *page;
     const struct subtab *tab;
 };
 
@@ -96,10 +65,12 @@ static const struct object_kind *find_object(const struct view_target *t)
 static struct place find_place(const struct view_target *target)
 {
     const struct object_kind *object = find_object(target);
-    for (const struct page *page = all_pages(); page->top != NULL; page++) {
-        for (const struct subtab *tab = page->tabs; tab->label != NULL; tab++) {
+    const struct tab *page;
+    for (int i = 0; (page = page_tab_at(i)) != NULL; i++) {
+        for (const struct subtab *tab = subtabs; tab->label != NULL; tab++) {
             if (tab->view == target->ops && tab->is_leader_only == target->is_leader_only &&
-                (page->top->object == object || page->top->object == NULL)) {
+                (page->object == object || page->object == NULL) &&
+                str_equal(tab->tab, page->label)) {
                 return (struct place){page, tab};
             }
         }
@@ -111,13 +82,13 @@ const struct view_ops *page_find_home(const struct view *v)
 {
     const struct view_target *target =
         v->ops->tab != NULL ? &VIEW_TARGET(view_named(v->ops->tab)) : &v->scope;
-    const struct page *page = find_place(target).page;
-    return page != NULL ? page->top->view : target->ops;
+    const struct tab *page = find_place(target).page;
+    return page != NULL ? page->view : target->ops;
 }
 
 /* The sub-tabs on the screen. A command can open one that is otherwise hidden. */
 struct shown_tabs {
-    const struct page *page;
+    const struct tab *page;
     const struct subtab *items[MAX_SUBTABS];
     int count;
     int active;
@@ -127,11 +98,14 @@ static struct shown_tabs list_tabs(const struct view *v)
 {
     struct place at = find_place(&v->scope);
     struct shown_tabs shown = {.page = at.page};
-    for (int i = 0; at.page != NULL && at.page->tabs[i].label != NULL; i++) {
-        const struct subtab *tab = &at.page->tabs[i];
+    for (const struct subtab *tab = subtabs; at.page != NULL && tab->label != NULL; tab++) {
+        if (!str_equal(tab->tab, at.page->label)) {
+            continue;
+        }
         shown.active = tab == at.tab ? shown.count : shown.active;
         if (tab == at.tab || tab->is_available == NULL ||
             (v->model != NULL && tab->is_available(v))) {
+            ASSERT(shown.count < MAX_SUBTABS);
             shown.items[shown.count++] = tab;
         }
     }
@@ -142,16 +116,16 @@ void page_open_tab(struct ui *ui, size_t index)
 {
     const struct view *v = ui_view(ui);
     struct place at = find_place(&v->scope);
-    ASSERT(index < MAX_SUBTABS);
-    if (at.page == NULL || at.tab == &at.page->tabs[index]) {
+    ASSERT(index < MAX_ALL_SUBTABS);
+    if (at.page == NULL || at.tab == &subtabs[index]) {
         return;
     }
-    struct view_target to = VIEW_TARGET(at.page->tabs[index].view, .partition = ANY_PARTITION);
-    if (at.page->top->object != NULL) {
+    struct view_target to = VIEW_TARGET(subtabs[index].view, .partition = ANY_PARTITION);
+    if (at.page->object != NULL) {
         to.topic = v->scope.topic;
         to.group = v->scope.group;
         to.broker = v->scope.broker;
-        to.is_leader_only = at.page->tabs[index].is_leader_only;
+        to.is_leader_only = subtabs[index].is_leader_only;
     }
     view_stack_replace(ui, &to);
 }
@@ -160,13 +134,13 @@ bool page_step(struct ui *ui, int step)
 {
     struct shown_tabs shown = list_tabs(ui_view(ui));
     int to = shown.active + step;
-    if (shown.page != NULL && shown.page->top->object != NULL) {
+    if (shown.page != NULL && shown.page->object != NULL) {
         to = (to + shown.count) % shown.count;
     }
     if (to < 0 || to >= shown.count) {
         return false;
     }
-    page_open_tab(ui, (size_t)(shown.items[to] - shown.page->tabs));
+    page_open_tab(ui, (size_t)(shown.items[to] - subtabs));
     return true;
 }
 
@@ -183,7 +157,7 @@ static int draw_tabs(const struct shown_tabs *shown, struct screen *s, int row)
         const char *label =
             TEXT_FORMAT(i == shown->active ? "[%s]" : " %s ", shown->items[i]->label);
         screen_add_target(s, (struct area){row, at, 1, text_cells(label)}, TARGET_SUBTAB,
-                          (size_t)(shown->items[i] - shown->page->tabs));
+                          (size_t)(shown->items[i] - subtabs));
         at = screen_put(s, row, at, i == shown->active ? STYLE_TITLE : STYLE_NORMAL, label);
     }
     return screen_put(s, row, screen_put(s, row, at + 1, STYLE_KEY, "Tab") + 1, STYLE_DIM, ">");
@@ -196,15 +170,15 @@ int page_draw(const struct view *v, struct screen *s, int top, int bottom)
     if (shown.page == NULL || bottom - top < MIN_ROWS) {
         return top;
     }
-    int margin_rows = screen_rows(s) > VIEW_BOXED_ROWS && shown.page->top->summarize != NULL;
-    if (shown.page->top->summarize != NULL) {
+    int margin_rows = screen_rows(s) > VIEW_BOXED_ROWS && shown.page->summarize != NULL;
+    if (shown.page->summarize != NULL) {
         struct object_summary summary = {0};
-        shown.page->top->summarize(v, &summary);
+        shown.page->summarize(v, &summary);
         top = object_summary_draw(&summary, s, top + margin_rows) + margin_rows;
     }
     int at = draw_tabs(&shown, s, top);
-    if (shown.page->top->draw_note != NULL) {
-        shown.page->top->draw_note(v, s, top, at + 2);
+    if (shown.page->draw_note != NULL) {
+        shown.page->draw_note(v, s, top, at + 2);
     }
     return top + 1;
 }

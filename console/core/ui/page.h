@@ -8,7 +8,7 @@
 #include "console/core/ui/ui.h"
 #include "console/core/views/object_summary.h"
 
-/* A row of screens.tabs. The tabs are in the order of their keys, and those without one follow. */
+/* A row of feature.tabs. The tabs are in the order of their keys, and those without one follow. */
 struct tab {
     const char *label;
     enum input input;
@@ -21,18 +21,15 @@ struct tab {
     bool (*is_available)(const struct model *m);
 };
 
-/* A row of screens.subtabs. */
+/* A row of feature.subtabs. */
 struct subtab {
     const char *tab; /* The label of the tab on whose page it is. */
-    int position;    /* The page's sub-tabs are in this order. */
+    int position;    /* Among its sub-tabs; see console/core/position.h. */
     const char *label;
     const struct view_ops *view;
     bool (*is_available)(const struct view *v); /* NULL means always. v->model is set. */
     bool is_leader_only;                        /* As in struct view_target. */
 };
-
-#define TABS(...)    ((const struct tab[]){__VA_ARGS__, {}})
-#define SUBTABS(...) ((const struct subtab[]){__VA_ARGS__, {}})
 
 enum { PAGE_MAX_TABS = 16 };
 

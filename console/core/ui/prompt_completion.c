@@ -8,7 +8,6 @@
 #include "console/core/text/name_match.h"
 #include "console/core/ui/ui_internal.h"
 #include "console/core/views/command_target.h"
-#include "console/core/views/screens.h"
 
 /* Equally good matches are listed in this order. */
 enum kind {
@@ -122,10 +121,9 @@ static void offer_objects(const struct context *x, const struct model *m)
         enum name_match place = MAX(match_object(x, "broker", help), NAME_MATCH_PREFIX);
         offer_object(x, KIND_BROKER, "broker", id, help, MIN(match_object(x, "broker", id), place));
     }
-    FEATURES_EACH(screens, screens) {
-        const struct finder_source *f = screens->finder;
+    FEATURES_EACH(f, finder) {
         const char *name;
-        for (int i = 0; f != NULL && (name = f->name_at(m, i)) != NULL; i++) {
+        for (int i = 0; (name = f->name_at(m, i)) != NULL; i++) {
             offer_object(x, KIND_OTHER_OBJECT, f->noun, name, f->help,
                          match_object(x, f->noun, name));
         }

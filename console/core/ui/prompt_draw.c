@@ -4,7 +4,6 @@
 #include "console/core/term/panel.h"
 #include "console/core/text/secret_text.h"
 #include "console/core/ui/ui_internal.h"
-#include "console/core/views/screens.h"
 
 enum { MAX_HELP_ROWS = 3, MAX_ARGUMENT_ROWS = 4, KIND_CELLS = 10, MIN_NAME_CELLS = 20 };
 
@@ -15,10 +14,8 @@ static void draw_input(const struct ui *ui, const struct command_words *w, struc
     LOCAL_ARENA(arena);
     const struct prompt *p = &ui->prompt;
     char *text = arena_strdup(&arena, p->text);
-    FEATURES_EACH(screens, screens) {
-        if (screens->mask_prompt != NULL) {
-            screens->mask_prompt(ui_view(ui), w, text);
-        }
+    FEATURES_EACH(mask, mask_prompt) {
+        mask(ui_view(ui), w, text);
     }
     const char *before = arena_printf(&arena, "%.*s", (int)p->cursor, text);
     const char *visible = text_suffix(before, screen_columns(s) - 4);

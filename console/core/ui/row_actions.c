@@ -1,9 +1,9 @@
 #include "console/core/ui/row_actions.h"
 
 #include "console/core/feature.h"
+#include "console/core/position.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/ui_internal.h"
-#include "console/core/views/screens.h"
 
 /* This session ends, and main() starts one for the other cluster. */
 static void switch_cluster(struct ui *ui, const struct object *o)
@@ -64,33 +64,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-enum { MAX_ROWS = 512 };
-
-static struct row_action all[MAX_ROWS + 1];
-
-/* Inserts each row after all those whose position is not higher. Returns the new count. */
-static int add_rows(const struct row_action *rows, int count)
-{
-    int position = 0;
-    for (const struct row_action *row = rows; row != NULL && row->label != NULL; row++) {
-        position = row->position != 0 ? row->position : position;
-        ASSERT(position != 0 && count < MAX_ROWS);
-        int at = count++;
-        for (; at > 0 && all[at - 1].position > position; at--) {
-            all[at] = all[at - 1];
-        }
-        all[at] = *row;
-        all[at].position = position;
-    }
-    return count;
-}
-
 const struct row_action *row_actions_all()
 {
+    enum { MAX_ROWS = 512 };
+    static struct row_action all[MAX_ROWS];
     if (all[0].label == NULL) {
-        int count = add_rows(menu, 0);
-        FEATURES_EACH(screens, screens) {
-            count = add_rows(screens->menu, count);
+        POSITION_MERGE(all, menu);
+        FEATURES_EACH(rows, menu) {
+            POSITION_MERGE(all, rows);
         }
     }
     return all;

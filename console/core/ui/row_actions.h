@@ -1,4 +1,4 @@
-/* What the operator can do with an object. Each feature lists its rows in screens.menu. The menu,
+/* What the operator can do with an object. Each feature lists its rows in feature.menu. The menu,
  * the keys of objects and their hints all follow from them. */
 #pragma once
 
@@ -24,9 +24,7 @@ struct row_action {
     /* Only the overview's menu lists it at once; in the others, typing finds it. */
     bool is_general;
     bool has_several_commands; /* `format` chooses the command, so the menu names none. */
-    /* The order in the menu, among the rows of all features. A row without a position follows the
-     * row before it. */
-    int position;
+    int position;              /* Among the rows of all features; see console/core/position.h. */
 };
 
 #define KINDS(...) {__VA_ARGS__}

@@ -2,7 +2,6 @@
 #include "console/core/views/view.h"
 
 #include "console/core/feature.h"
-#include "console/core/views/screens.h"
 
 enum { MAX_VIEWS = 96, MAX_EXTENSIONS = 8 };
 
@@ -34,8 +33,8 @@ static void add_extension(const struct view_extension **list, const struct view_
 
 static void collect_extensions(int view)
 {
-    FEATURES_EACH(screens, screens) {
-        for (auto x = screens->extensions; x != nullptr && *x != nullptr; x++) {
+    FEATURES_EACH(list, extensions) {
+        for (auto x = list; *x != nullptr; x++) {
             if ((*x)->view == nullptr ||
                 (views[view] != nullptr && str_equal((*x)->view, views[view]->name))) {
                 add_extension(extensions[view], *x);
@@ -50,8 +49,8 @@ const struct view_ops *const *view_all()
         return views;
     }
     int count = 0;
-    FEATURES_EACH(screens, screens) {
-        for (auto ops = screens->views; ops != nullptr && *ops != nullptr; ops++) {
+    FEATURES_EACH(list, views) {
+        for (auto ops = list; *ops != nullptr; ops++) {
             add_view(*ops, count++);
         }
     }

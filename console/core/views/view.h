@@ -3,8 +3,8 @@
  * struct view_ops defines each kind of view. struct view is an open instance with its own cursor,
  * filter and sort order, which are preserved while another view covers it. Views do no I/O.
  *
- * A feature lists its views in screens.h. It links to the view of another feature by that view's
- * name, as an operator does at the prompt, and adds to it with a struct view_extension. */
+ * A feature lists its views in feature.views. It links to the view of another feature by that
+ * view's name, as an operator does at the prompt, and adds to it with a struct view_extension. */
 #pragma once
 
 #include "console/core/health/condition_causes.h"
@@ -141,7 +141,7 @@ struct view_hint {
 };
 
 /* Only `name`, the columns and `load` are required. A *variant* of a view has the same name, and is
- * not listed in screens.views. */
+ * not listed in feature.views. */
 struct view_ops {
     const char *name;
     int position; /* The order in the manual page, where the views without one come last. */

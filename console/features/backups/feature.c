@@ -2,7 +2,6 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/backups/backup_effects.h"
 #include "console/features/backups/backup_list.h"
 #include "console/features/backups/backup_options.h"
@@ -10,11 +9,6 @@
 #include "console/features/backups/facts.h"
 #include "console/features/backups/kinds.h"
 #include "console/features/backups/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"backup", "restoring topics", .position = 140},
-    {.name = nullptr},
-};
 
 static const struct parameter list_parameters[] = {
     {OPTION_SOURCE, STORED_IN(struct restore_options, key_prefix)},
@@ -55,19 +49,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"backups", "backup describe", .position = 290},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_backup_claim,   &action_backup_fork,      &action_backup_purge,
-    &action_backup_restore, &action_backup_take_over, nullptr,
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
-
 static const struct row_action menu[] = {
     {KINDS(&object_backup), "restore topics from a backup", "backup restore ", INPUT_CREATE,
      .needs_barnabas = true, .hint = "restore", .position = 420},
@@ -81,22 +62,20 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_backups = {
+    .nouns = NOUNS({"backup", "restoring topics", .position = 140}),
+    .commands = commands,
+    .aliases = ALIASES({"backups", "backup describe", .position = 290}),
+    .actions = ACTIONS(&action_backup_claim, &action_backup_fork, &action_backup_purge,
+                       &action_backup_restore, &action_backup_take_over),
+    .facts = &backup_facts,
+    .polling = &backup_polling,
+    .conditions = backup_conditions,
+    .consequences = &backup_effects,
     .views = VIEWS(&view_backups),
     .subtabs =
         SUBTABS({"Cluster", 40, "Backups", &view_backups, .is_available = page_has_barnabas}),
     .menu = menu,
     .extensions = VIEW_EXTENSIONS(&backups_in_topics),
     .bundle = BUNDLE_LISTINGS({"backups.json", "backup describe", true}),
-};
-
-const struct feature feature_backups = {
-    .name = "backups",
-    .grammar = &grammar,
-    .actions = actions,
-    .facts = &backup_facts,
-    .polling = &backup_polling,
-    .conditions = backup_conditions,
-    .consequences = &backup_effects,
-    .screens = &screens,
 };

@@ -2,14 +2,8 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/brokers/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"broker", "maintenance and disks", .position = 40},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"cluster describe --links", "",
@@ -37,22 +31,6 @@ static const struct command commands[] = {
      .position = 200},
     {.name = nullptr},
 };
-
-static const struct command_alias aliases[] = {
-    {"links", "cluster describe --links", .position = 70},
-    {"brokers", "broker list", .position = 90},
-    {"log-dirs", "broker list --dirs", .position = 100},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_drain,  &action_evacuate,         &action_return_leaders,
-    &action_spread, &action_transfer_leaders, &action_unregister,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
 
 static const char *require_stopped(const struct object *o)
 {
@@ -85,7 +63,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_brokers = {
+    .nouns = NOUNS({"broker", "maintenance and disks", .position = 40}),
+    .commands = commands,
+    .aliases = ALIASES({"links", "cluster describe --links", .position = 70},
+                       {"brokers", "broker list", .position = 90},
+                       {"log-dirs", "broker list --dirs", .position = 100}),
+    .actions = ACTIONS(&action_drain, &action_evacuate, &action_return_leaders, &action_spread,
+                       &action_transfer_leaders, &action_unregister),
     .views = VIEWS(&view_brokers, &view_log_dirs, &view_dir_replicas, &view_links),
     .tabs = TABS(
         {"Brokers", INPUT_VIEW_2, &view_brokers, &object_broker, .summarize = brokers_summarize}),
@@ -95,11 +80,4 @@ static const struct screens screens = {
     .bundle = BUNDLE_LISTINGS({"links.json", "cluster describe --links", true},
                               {"brokers.json", "broker list", false},
                               {"log-dirs.json", "broker list --dirs", false}),
-};
-
-const struct feature feature_brokers = {
-    .name = "brokers",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
 };

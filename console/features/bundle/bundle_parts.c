@@ -10,7 +10,6 @@
 #include "console/core/poller/session.h"
 #include "console/core/text/secret_text.h"
 #include "console/core/text/secret_text.h"
-#include "console/core/views/screens.h"
 
 enum { INCOMPLETE = 3, MAX_LISTINGS = 64, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
 
@@ -129,8 +128,8 @@ static bool read_voters(const struct options *o, struct cluster_target node,
 static int add_listings(struct bundle_part parts[MAX_LISTINGS], bool has_barnabas)
 {
     int count = 0;
-    FEATURES_EACH(screens, screens) {
-        for (const struct bundle_listing *l = screens->bundle; l != NULL && l->file != NULL; l++) {
+    FEATURES_EACH(listings, bundle) {
+        for (const struct bundle_listing *l = listings; l->file != NULL; l++) {
             ASSERT(count < MAX_LISTINGS);
             parts[count++] = (struct bundle_part){
                 .file = l->file,

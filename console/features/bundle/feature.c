@@ -10,9 +10,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct feature_grammar grammar = {.commands = commands};
-
 const struct feature feature_bundle = {
-    .name = "bundle",
-    .grammar = &grammar,
+    .commands = commands,
 };

@@ -3,17 +3,11 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/changes/commands.h"
 #include "console/features/changes/conditions.h"
 #include "console/features/changes/kinds.h"
 #include "console/features/changes/screens.h"
 #include "console/features/restart/restart.h"
-
-static const struct command_noun nouns[] = {
-    {"change", "undo or continue changes", .position = 70},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"change list", "", "list the cluster changes made from this machine, newest first",
@@ -35,14 +29,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"changes", "change list", .position = 300},
-    {.name = nullptr},
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
-
 static const struct row_action menu[] = {
     {KINDS(&object_change), "undo this change", "change undo {id}", .input = INPUT_UNDO,
      .position = 1470},
@@ -53,16 +39,13 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_changes = {
+    .nouns = NOUNS({"change", "undo or continue changes", .position = 70}),
+    .commands = commands,
+    .aliases = ALIASES({"changes", "change list", .position = 300}),
     .views = VIEWS(&view_changes, &view_change),
     .subtabs = SUBTABS({"Cluster", 80, "Changes", .view = &view_changes}),
     .menu = menu,
     .task = &changes_task,
-};
-
-const struct feature feature_changes = {
-    .name = "changes",
-    .grammar = &grammar,
-    .screens = &screens,
     .conditions = changes_conditions,
 };

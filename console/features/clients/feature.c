@@ -2,13 +2,7 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/clients/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"client", "traffic and failures", .position = 60},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"client list", "", "list the clients with their traffic, the busiest first",
@@ -18,15 +12,6 @@ static const struct command commands[] = {
      .view = &view_client_failures},
     {.name = nullptr},
 };
-
-static const struct command_alias aliases[] = {
-    {"clients", "client list", .position = 180},
-    {"failures", "client list --failures", .position = 190},
-    {.name = nullptr},
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
 
 static const char *require_quota_entity(const struct object *o)
 {
@@ -54,16 +39,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_clients = {
+    .nouns = NOUNS({"client", "traffic and failures", .position = 60}),
+    .commands = commands,
+    .aliases = ALIASES({"clients", "client list", .position = 180},
+                       {"failures", "client list --failures", .position = 190}),
     .views = VIEWS(&view_clients, &view_client, &view_client_failures),
     .tabs = TABS({"Clients", INPUT_VIEW_8, .view = &view_clients}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"clients.json", "client list", true},
                               {"client-failures.json", "client list --failures", true}),
-};
-
-const struct feature feature_clients = {
-    .name = "clients",
-    .grammar = &grammar,
-    .screens = &screens,
 };

@@ -3,17 +3,11 @@
 #include "console/core/text/command_completion.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/connect/connect_config.h"
 #include "console/features/connect/connector_effects.h"
 #include "console/features/connect/facts.h"
 #include "console/features/connect/kinds.h"
 #include "console/features/connect/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"connector", "Kafka Connect", .position = 120},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"connector list", "[TOPIC]",
@@ -57,17 +51,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"connectors", "connector list", .position = 200},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_connector_config,   &action_connector_create, &action_connector_delete,
-    &action_connector_offsets,  &action_connector_pause,  &action_connector_restart,
-    &action_connectors_restart, &action_connectors_state, nullptr,
-};
-
 static const struct parameter options[] = {
     {"connect-url", 0, "URL", .setting = "connect.url", .is_general = true, .position = 80},
     {.name = nullptr},
@@ -84,12 +67,6 @@ static const struct placeholder placeholders[] = {
     {"CONNECTOR CONNECTOR...", .offer = offer_connectors, .shell_parts = 1u << MODEL_CONNECT},
     {.names = nullptr},
 };
-
-static const struct feature_grammar grammar = {.nouns = nouns,
-                                               .commands = commands,
-                                               .aliases = aliases,
-                                               .options = options,
-                                               .placeholders = placeholders};
 
 static const struct row_action menu[] = {
     {KINDS(&object_connector), "restart", "connector restart {names}", .takes_marks = true,
@@ -114,7 +91,21 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_connect = {
+    .nouns = NOUNS({"connector", "Kafka Connect", .position = 120}),
+    .commands = commands,
+    .aliases = ALIASES({"connectors", "connector list", .position = 200}),
+    .options = options,
+    .placeholders = placeholders,
+    .actions =
+        ACTIONS(&action_connector_config, &action_connector_create, &action_connector_delete,
+                &action_connector_offsets, &action_connector_pause, &action_connector_restart,
+                &action_connectors_restart, &action_connectors_state),
+    .settings = &connect_config_settings,
+    .facts = &connect_facts,
+    .polling = &connect_polling,
+    .conditions = connect_conditions,
+    .consequences = &connector_effects,
     .views =
         VIEWS(&view_connectors, &view_connector, &view_connector_offsets, &view_connector_plugins),
     .tabs = TABS({"Connect", INPUT_NONE, &view_connectors, .is_available = connect_is_polled}),
@@ -123,16 +114,4 @@ static const struct screens screens = {
         VIEW_EXTENSIONS(&connect_in_topics, &connect_in_partitions, &connect_in_all_views),
     .finder = &connect_finder,
     .mask_prompt = connect_mask_prompt,
-};
-
-const struct feature feature_connect = {
-    .name = "connect",
-    .grammar = &grammar,
-    .actions = actions,
-    .settings = &connect_config_settings,
-    .facts = &connect_facts,
-    .polling = &connect_polling,
-    .conditions = connect_conditions,
-    .consequences = &connector_effects,
-    .screens = &screens,
 };

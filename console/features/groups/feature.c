@@ -6,16 +6,10 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/groups/commands.h"
 #include "console/features/groups/group_detail.h"
 #include "console/features/groups/kinds.h"
 #include "console/features/groups/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"group", "lag and offsets", .position = 30},
-    {.name = nullptr},
-};
 
 static enum err prepare_reset(struct options *o, struct err_text *text)
 {
@@ -74,19 +68,6 @@ static const struct command commands[] = {
      .prompt = mute_group_prompt_unmute, .example = "billing"},
     {.name = nullptr},
 };
-
-static const struct command_alias aliases[] = {
-    {"groups", "group list", .position = 170},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_group_delete, &action_group_remove_member, &action_group_skip,
-    &action_reset,        &action_reset_groups,        nullptr,
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
 
 static const char *require_topology(const struct object *o)
 {
@@ -152,7 +133,12 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_groups = {
+    .nouns = NOUNS({"group", "lag and offsets", .position = 30}),
+    .commands = commands,
+    .aliases = ALIASES({"groups", "group list", .position = 170}),
+    .actions = ACTIONS(&action_group_delete, &action_group_remove_member, &action_group_skip,
+                       &action_reset, &action_reset_groups),
     .views = VIEWS(&view_groups, &view_group, &view_group_members, &view_group_tasks,
                    &view_group_topology),
     .tabs =
@@ -165,11 +151,4 @@ static const struct screens screens = {
     .menu = menu,
     .task = &mute_group_task,
     .bundle = BUNDLE_LISTINGS({"groups.json", "group list", false}),
-};
-
-const struct feature feature_groups = {
-    .name = "groups",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
 };

@@ -2,17 +2,11 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/healing/conditions.h"
 #include "console/features/healing/kinds.h"
 #include "console/features/healing/screens.h"
 
 #define GOAL_SYNOPSIS "rebuild|drain|fill|rack|disk|grow|rebalance [BROKER]"
-
-static const struct command_noun nouns[] = {
-    {"healing", "automatic replica moves", .position = 160},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"broker evacuate --mark-only", "BROKER",
@@ -37,24 +31,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"self-healing", "healing describe", .position = 280},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_begin_maintenance,
-    &action_end_maintenance,
-    &action_healing_accept,
-    &action_healing_cancel,
-    &action_healing_pause,
-    &action_healing_resume,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
-
 static const struct row_action menu[] = {
     {KINDS(&object_goal), "accept the proposal", .line = "healing accept {name} {number}",
      .position = 910},
@@ -69,18 +45,16 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_healing = {
+    .nouns = NOUNS({"healing", "automatic replica moves", .position = 160}),
+    .commands = commands,
+    .aliases = ALIASES({"self-healing", "healing describe", .position = 280}),
+    .actions = ACTIONS(&action_begin_maintenance, &action_end_maintenance, &action_healing_accept,
+                       &action_healing_cancel, &action_healing_pause, &action_healing_resume),
     .views = VIEWS(&view_healing),
     .subtabs =
         SUBTABS({"Cluster", 30, "Healing", &view_healing, .is_available = page_has_barnabas}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"healing.json", "healing describe", true}),
-};
-
-const struct feature feature_healing = {
-    .name = "healing",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
     .conditions = healing_conditions,
 };

@@ -2,7 +2,6 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/manifest/apply.h"
 #include "console/features/manifest/commands.h"
 
@@ -28,26 +27,14 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct action_ops *const actions[] = {
-    &action_apply,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {.commands = commands};
-
 static const struct row_action menu[] = {
     {KINDS(&object_cluster), "apply a file of topics", .line = "cluster apply ", .position = 1070},
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_manifest = {
+    .commands = commands,
+    .actions = ACTIONS(&action_apply),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"export.yaml", "cluster export", false}),
-};
-
-const struct feature feature_manifest = {
-    .name = "manifest",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
 };

@@ -2,17 +2,11 @@
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/mirror/commands.h"
 #include "console/features/mirror/facts.h"
 #include "console/features/mirror/kinds.h"
 #include "console/features/mirror/screens.h"
 #include "console/features/topics/topics.h"
-
-static const struct command_noun nouns[] = {
-    {"mirror", "copies of other clusters", .position = 150},
-    {.name = nullptr},
-};
 
 #define OPTION_SOURCE_CONFIG                                                                       \
     "source-config", 0, "FILE", "Kafka client properties for the source, such as its login",       \
@@ -60,14 +54,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct action_ops *const actions[] = {
-    &action_mirror_failover,
-    &action_mirror_promote,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
-
 /* A failover must not depend on the summary, whose coordinator may be down. */
 static const char *require_mirror(const struct object *o)
 {
@@ -83,17 +69,13 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
-    .menu = menu,
-    .extensions = VIEW_EXTENSIONS(&mirror_in_topics, &mirror_in_partitions),
-};
-
 const struct feature feature_mirror = {
-    .name = "mirror",
-    .grammar = &grammar,
-    .actions = actions,
+    .nouns = NOUNS({"mirror", "copies of other clusters", .position = 150}),
+    .commands = commands,
+    .actions = ACTIONS(&action_mirror_failover, &action_mirror_promote),
     .facts = &mirror_facts,
     .polling = &mirror_polling,
     .conditions = mirror_conditions,
-    .screens = &screens,
+    .menu = menu,
+    .extensions = VIEW_EXTENSIONS(&mirror_in_topics, &mirror_in_partitions),
 };

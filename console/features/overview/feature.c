@@ -5,15 +5,9 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/overview/commands.h"
 #include "console/features/overview/overview.h"
 #include "console/features/overview/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"cluster", "health and balance", .position = 10},
-    {.name = nullptr},
-};
 
 #define OPTION_WAIT                                                                                \
     "wait", 0, nullptr, "first wait until the check passes or --timeout expires", .position = 180
@@ -82,15 +76,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"overview", "cluster describe", .position = 10},
-    {"events", "cluster describe --events", .position = 40},
-    {.name = nullptr},
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
-
 static void open_events(struct ui *ui, const struct object *o)
 {
     struct view_target to = VIEW_TARGET(&view_events, .partition = ANY_PARTITION);
@@ -147,7 +132,11 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_overview = {
+    .nouns = NOUNS({"cluster", "health and balance", .position = 10}),
+    .commands = commands,
+    .aliases = ALIASES({"overview", "cluster describe", .position = 10},
+                       {"events", "cluster describe --events", .position = 40}),
     .views = VIEWS(&view_overview, &view_events, &view_incident),
     .tabs = TABS({"Overview", INPUT_VIEW_1, .view = &view_overview},
                  {"Events", INPUT_VIEW_7, .view = &view_events}),
@@ -157,10 +146,4 @@ static const struct screens screens = {
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"check.json", "cluster check", false},
                               {"events.json", "cluster describe --events --from 30d", true}),
-};
-
-const struct feature feature_overview = {
-    .name = "overview",
-    .grammar = &grammar,
-    .screens = &screens,
 };

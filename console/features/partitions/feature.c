@@ -7,18 +7,12 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/partitions/commands.h"
 #include "console/features/partitions/conditions.h"
 #include "console/features/partitions/key_session.h"
 #include "console/features/partitions/kinds.h"
 #include "console/features/partitions/screens.h"
 #include "console/features/records/records.h"
-
-static const struct command_noun nouns[] = {
-    {"partition", "leaders and replicas", .position = 50},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"cluster describe --leaders", "",
@@ -105,39 +99,6 @@ static const struct command commands[] = {
      .example = "orders-0 1200 --dry-run"},
     {.name = nullptr},
 };
-
-static const struct command_alias aliases[] = {
-    {"leaders", "cluster describe --leaders", .position = 60},
-    {"partitions", "partition list", .position = 130},
-    {"urp", "partition list --under-replicated", .position = 140},
-    {"reassignments", "partition list --reassignments", .position = 150},
-    {"damage", "partition list --damage", .position = 160},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_acknowledge_losses,
-    &action_balance_bytes,
-    &action_balance_leaders,
-    &action_elect,
-    &action_elect_one,
-    &action_move_dir,
-    &action_partition_replay,
-    &action_reassign,
-    &action_reassign_cancel,
-    &action_reassign_execute,
-    &action_reassign_generate,
-    &action_reassign_verify,
-    &action_set_leader,
-    &action_skip_damage,
-    &action_throttle,
-    &action_topic_replicas,
-    &action_unclean,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
 
 static const struct model_partition *find_partition(const struct object *o)
 {
@@ -270,7 +231,20 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_partitions = {
+    .nouns = NOUNS({"partition", "leaders and replicas", .position = 50}),
+    .commands = commands,
+    .aliases = ALIASES({"leaders", "cluster describe --leaders", .position = 60},
+                       {"partitions", "partition list", .position = 130},
+                       {"urp", "partition list --under-replicated", .position = 140},
+                       {"reassignments", "partition list --reassignments", .position = 150},
+                       {"damage", "partition list --damage", .position = 160}),
+    .actions =
+        ACTIONS(&action_acknowledge_losses, &action_balance_bytes, &action_balance_leaders,
+                &action_elect, &action_elect_one, &action_move_dir, &action_partition_replay,
+                &action_reassign, &action_reassign_cancel, &action_reassign_execute,
+                &action_reassign_generate, &action_reassign_verify, &action_set_leader,
+                &action_skip_damage, &action_throttle, &action_topic_replicas, &action_unclean),
     .views =
         VIEWS(&view_partitions, &view_reassignments, &view_damage, &view_partition, &view_leaders),
     .tabs = TABS({"Partitions", INPUT_VIEW_4, .view = &view_partitions},
@@ -285,12 +259,5 @@ static const struct screens screens = {
     .bundle = BUNDLE_LISTINGS({"partitions.json", "partition list", false},
                               {"reassignments.json", "partition list --reassignments", false},
                               {"damage.json", "partition list --damage", true}),
-};
-
-const struct feature feature_partitions = {
-    .name = "partitions",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
     .conditions = partitions_conditions,
 };

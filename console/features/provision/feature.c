@@ -85,9 +85,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct feature_grammar grammar = {.commands = commands};
-
 const struct feature feature_provision = {
-    .name = "provision",
-    .grammar = &grammar,
+    .commands = commands,
 };

@@ -2,14 +2,8 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/quorum/kinds.h"
 #include "console/features/quorum/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"quorum", "the controllers", .position = 170},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"broker unregister --controller", "NODE",
@@ -27,14 +21,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct action_ops *const actions[] = {
-    &action_remove_voter,
-    &action_unregister_controller,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
-
 static const struct row_action menu[] = {
     {KINDS(&object_quorum_node), "add it as a voter", "quorum add-voter {id} ",
      .input = INPUT_CREATE, .hint = "add voter", .position = 880},
@@ -45,17 +31,13 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_quorum = {
+    .nouns = NOUNS({"quorum", "the controllers", .position = 170}),
+    .commands = commands,
+    .actions = ACTIONS(&action_remove_voter, &action_unregister_controller),
     .views = VIEWS(&view_quorum),
     .tabs = TABS({"Cluster", INPUT_VIEW_9, .view = &view_quorum}),
     .subtabs = SUBTABS({"Cluster", 10, "Quorum", .view = &view_quorum}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"quorum.json", "quorum describe", false}),
-};
-
-const struct feature feature_quorum = {
-    .name = "quorum",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
 };

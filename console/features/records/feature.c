@@ -4,7 +4,6 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/records/commands.h"
 #include "console/features/records/commands/record_options.h"
 #include "console/features/records/screens.h"
@@ -73,11 +72,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"messages", "topic tail", .position = 120},
-    {.name = nullptr},
-};
-
 static const struct parameter options[] = {
     {"proto-file", 0, "FILE[,...]", .setting = "protobuf.files", .in_console = true,
      .position = 90},
@@ -88,9 +82,6 @@ static const struct parameter options[] = {
      .in_console = true},
     {.name = nullptr},
 };
-
-static const struct feature_grammar grammar = {
-    .commands = commands, .aliases = aliases, .options = options};
 
 /* Ends with the destination, so that Ctrl+U erases it. */
 static const char *format_republish(struct arena *arena, const struct object *o)
@@ -145,15 +136,12 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_records = {
+    .commands = commands,
+    .aliases = ALIASES({"messages", "topic tail", .position = 120}),
+    .options = options,
     .views = VIEWS(&view_messages, &view_message),
     .subtabs = SUBTABS({"Topics", 30, "Records", &view_messages, .is_available = is_live}),
     .menu = menu,
     .task = &record_session_task,
-};
-
-const struct feature feature_records = {
-    .name = "records",
-    .grammar = &grammar,
-    .screens = &screens,
 };

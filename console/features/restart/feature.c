@@ -64,10 +64,7 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct feature_grammar grammar = {.commands = commands};
-
 const struct feature feature_restart = {
-    .name = "restart",
-    .grammar = &grammar,
+    .commands = commands,
     .conditions = restart_conditions,
 };

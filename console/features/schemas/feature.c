@@ -1,17 +1,11 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/schemas/kinds.h"
 #include "console/features/schemas/registry_session.h"
 #include "console/features/schemas/screens.h"
 
 #define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."
-
-static const struct command_noun nouns[] = {
-    {"schema", "the schema registry", .position = 110},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"schema list", "[TOPIC]", "list the registry's subjects, or those named after a topic",
@@ -35,25 +29,11 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"schemas", "schema list", .position = 220},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_schema_level,
-    &action_schema_register,
-    nullptr,
-};
-
 static const struct parameter options[] = {
     {"schema-registry", 0, "URL", .setting = "schema.registry.url", .is_general = true,
      .position = 70},
     {.name = nullptr},
 };
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases, .options = options};
 
 static const struct row_action menu[] = {
     {KINDS(&object_topic, &object_partition), "list the topic's schemas",
@@ -69,15 +49,13 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_schemas = {
+    .nouns = NOUNS({"schema", "the schema registry", .position = 110}),
+    .commands = commands,
+    .aliases = ALIASES({"schemas", "schema list", .position = 220}),
+    .options = options,
+    .actions = ACTIONS(&action_schema_level, &action_schema_register),
     .views = VIEWS(&view_subjects, &view_schema),
     .menu = menu,
     .task = &registry_session_task,
-};
-
-const struct feature feature_schemas = {
-    .name = "schemas",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
 };

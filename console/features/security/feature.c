@@ -6,20 +6,10 @@
 #include "console/core/text/security_syntax.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/security/commands.h"
 #include "console/features/security/facts.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"user", "credentials", .takes_passwords = true, .position = 80},
-    {"acl", "access rights", .position = 90},
-    {"quota", "limits for clients", .position = 100},
-    {"policy", "rules for topics", .position = 180},
-    {"token", "delegation tokens", .position = 190},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"cluster describe --certificates", "",
@@ -107,26 +97,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"certificates", "cluster describe --certificates", .position = 50},
-    {"users", "user list", .position = 230},
-    {"acls", "acl list", .position = 240},
-    {"quotas", "quota list", .position = 250},
-    {"policies", "policy list", .position = 260},
-    {"tokens", "token list", .position = 270},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_security,
-    &action_token_create,
-    &action_token_expire,
-    &action_token_renew,
-    &action_user_block,
-    &action_user_unblock,
-    nullptr,
-};
-
 static void offer_users(const struct completion *c, const struct model *m)
 {
     for (const char *name = ""; (name = security_next_principal(m, name)) != nullptr;) {
@@ -168,9 +138,6 @@ static const struct placeholder placeholders[] = {
          "read|write|create|delete|alter|describe|describe-configs|alter-configs|cluster-action"},
     {.names = nullptr},
 };
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
 
 static const char *format_delete_entry(struct arena *arena, const struct object *o)
 {
@@ -236,7 +203,21 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_security = {
+    .nouns = NOUNS({"user", "credentials", .takes_passwords = true, .position = 80},
+                   {"acl", "access rights", .position = 90},
+                   {"quota", "limits for clients", .position = 100},
+                   {"policy", "rules for topics", .position = 180},
+                   {"token", "delegation tokens", .position = 190}),
+    .commands = commands,
+    .aliases = ALIASES(
+        {"certificates", "cluster describe --certificates", .position = 50},
+        {"users", "user list", .position = 230}, {"acls", "acl list", .position = 240},
+        {"quotas", "quota list", .position = 250}, {"policies", "policy list", .position = 260},
+        {"tokens", "token list", .position = 270}),
+    .placeholders = placeholders,
+    .actions = ACTIONS(&action_security, &action_token_create, &action_token_expire,
+                       &action_token_renew, &action_user_block, &action_user_unblock),
     .views = VIEWS(&view_users, &view_acls, &view_limits, &view_expiry),
     .tabs = TABS({"Security", INPUT_VIEW_0, &view_users, .draw_note = name_principal}),
     .subtabs = SUBTABS({"Topics", 50, "Access", &view_acls, .is_available = has_acls},
@@ -248,13 +229,6 @@ static const struct screens screens = {
     .menu = menu,
     .extensions = VIEW_EXTENSIONS(&security_in_all_views),
     .bundle = BUNDLE_LISTINGS({"certificates.json", "cluster describe --certificates", false}),
-};
-
-const struct feature feature_security = {
-    .name = "security",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
     .facts = &security_feature_facts,
     .polling = &security_polling,
     .conditions = security_conditions,

@@ -3,16 +3,10 @@
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/records/records.h"
 #include "console/features/set_aside/conditions.h"
 #include "console/features/set_aside/kinds.h"
 #include "console/features/set_aside/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"set-aside", "deleted and stray data", .position = 200},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"set-aside list", "[TOPIC]", "list the data that brokers keep apart from their live replicas",
@@ -30,13 +24,6 @@ static const struct command commands[] = {
      .example = "topic=orders broker=3 --dry-run"},
     {.name = nullptr},
 };
-
-static const struct action_ops *const actions[] = {
-    &action_set_aside_purge,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {.nouns = nouns, .commands = commands};
 
 static const char *require_topic(const struct object *o)
 {
@@ -65,16 +52,12 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_set_aside = {
+    .nouns = NOUNS({"set-aside", "deleted and stray data", .position = 200}),
+    .commands = commands,
+    .actions = ACTIONS(&action_set_aside_purge),
     .views = VIEWS(&view_set_aside),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"set-aside.json", "set-aside list", true}),
-};
-
-const struct feature feature_set_aside = {
-    .name = "set_aside",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
     .conditions = set_aside_conditions,
 };

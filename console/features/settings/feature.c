@@ -4,15 +4,9 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/settings/commands.h"
 #include "console/features/settings/kinds.h"
 #include "console/features/settings/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"subscription", "clients' own metrics", .position = 210},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"cluster describe --config", "", "compare the settings of all brokers", .view = &view_configs,
@@ -75,22 +69,6 @@ static const struct command commands[] = {
      .example = "senders metrics=org.apache.kafka.producer."},
     {.name = nullptr},
 };
-
-static const struct command_alias aliases[] = {
-    {"configs", "cluster describe --config", .position = 80},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_alter_configs,
-    &action_log_levels,
-    &action_subscription_config,
-    &action_update_features,
-    nullptr,
-};
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases};
 
 /* Returns the command for the selected or marked settings of a topic, group, broker or cluster. */
 static const char *format_settings(struct arena *arena, const struct object *o, bool has_values)
@@ -170,7 +148,12 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_settings = {
+    .nouns = NOUNS({"subscription", "clients' own metrics", .position = 210}),
+    .commands = commands,
+    .aliases = ALIASES({"configs", "cluster describe --config", .position = 80}),
+    .actions = ACTIONS(&action_alter_configs, &action_log_levels, &action_subscription_config,
+                       &action_update_features),
     .views = VIEWS(&view_configs),
     .subtabs = SUBTABS({"Topics", 40, "Settings", .view = &view_configs},
                        {"Groups", 50, "Settings", .view = &view_configs},
@@ -178,11 +161,4 @@ static const struct screens screens = {
                        {"Cluster", 60, "Settings", .view = &view_configs}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"features.json", "cluster describe --features", false}),
-};
-
-const struct feature feature_settings = {
-    .name = "settings",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
 };

@@ -5,17 +5,11 @@
 #include "console/core/text/command_completion.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/commands.h"
 #include "console/features/topics/conditions.h"
 #include "console/features/topics/kinds.h"
 #include "console/features/topics/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"topic", "topics and their records", .position = 20},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"topic list", "[PATTERN]", "list the topics", .view = &view_topics,
@@ -56,19 +50,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"topics", "topic list", .position = 110},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_topic_adopt,    &action_topic_create,
-    &action_topic_delete,   &action_topic_grow,
-    &action_topic_purge,    &action_topic_truncate,
-    &action_topic_undelete, &bulk_delete_groups,
-    &bulk_delete_topics,    nullptr,
-};
-
 static void offer_held_topics(const struct completion *c, const struct model *m)
 {
     FOR_EACH(b, m->brokers, m->broker_count) {
@@ -84,9 +65,6 @@ static const struct placeholder placeholders[] = {
     {"HELD-TOPIC...", .offer = offer_held_topics, .prompt_parts = 1u << MODEL_SET_ASIDE},
     {.names = nullptr},
 };
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
 
 static const char *require_topic_marks(const struct object *o)
 {
@@ -115,17 +93,17 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_topics = {
+    .nouns = NOUNS({"topic", "topics and their records", .position = 20}),
+    .commands = commands,
+    .aliases = ALIASES({"topics", "topic list", .position = 110}),
+    .placeholders = placeholders,
+    .actions = ACTIONS(&action_topic_adopt, &action_topic_create, &action_topic_delete,
+                       &action_topic_grow, &action_topic_purge, &action_topic_truncate,
+                       &action_topic_undelete, &bulk_delete_groups, &bulk_delete_topics),
     .views = VIEWS(&view_topics),
     .tabs =
         TABS({"Topics", INPUT_VIEW_3, &view_topics, &object_topic, .summarize = topics_summarize}),
     .menu = menu,
-};
-
-const struct feature feature_topics = {
-    .name = "topics",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
     .conditions = topics_conditions,
 };

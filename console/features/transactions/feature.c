@@ -5,14 +5,8 @@
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/transactions/kinds.h"
 #include "console/features/transactions/screens.h"
-
-static const struct command_noun nouns[] = {
-    {"transaction", "open and hanging ones", .position = 130},
-    {.name = nullptr},
-};
 
 static const struct command commands[] = {
     {"transaction list", "", "list the transactions and find hanging ones",
@@ -26,16 +20,6 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct command_alias aliases[] = {
-    {"transactions", "transaction list", .position = 210},
-    {.name = nullptr},
-};
-
-static const struct action_ops *const actions[] = {
-    &action_abort_transaction,
-    nullptr,
-};
-
 static void offer_transactions(const struct completion *c, const struct model *m)
 {
     for (int i = 0; i < m->transactions.count; i++) {
@@ -47,9 +31,6 @@ static const struct placeholder placeholders[] = {
     {"TXN", .offer = offer_transactions, .shell_parts = 1u << MODEL_TRANSACTIONS},
     {.names = nullptr},
 };
-
-static const struct feature_grammar grammar = {
-    .nouns = nouns, .commands = commands, .aliases = aliases, .placeholders = placeholders};
 
 /* Returns the open transaction that blocks the selected row, or NULL. */
 static const struct model_transaction *find_blocking(const struct view *v)
@@ -80,16 +61,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_transactions = {
+    .nouns = NOUNS({"transaction", "open and hanging ones", .position = 130}),
+    .commands = commands,
+    .aliases = ALIASES({"transactions", "transaction list", .position = 210}),
+    .placeholders = placeholders,
+    .actions = ACTIONS(&action_abort_transaction),
     .views = VIEWS(&view_transactions, &view_transaction),
     .subtabs = SUBTABS({"Cluster", 70, "Transactions", .view = &view_transactions}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"transactions.json", "transaction list", false}),
-};
-
-const struct feature feature_transactions = {
-    .name = "transactions",
-    .grammar = &grammar,
-    .actions = actions,
-    .screens = &screens,
 };

@@ -3,7 +3,6 @@
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
 #include "console/core/ui/row_actions.h"
-#include "console/core/views/screens.h"
 #include "console/features/what_if/commands.h"
 #include "console/features/what_if/screens.h"
 
@@ -25,21 +24,14 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
-static const struct feature_grammar grammar = {.commands = commands};
-
 static const struct row_action menu[] = {
     {KINDS(&object_broker), "show what would happen if it failed", "cluster what-if",
      .takes_marks = true, .position = 60},
     {.label = nullptr},
 };
 
-static const struct screens screens = {
+const struct feature feature_what_if = {
+    .commands = commands,
     .views = VIEWS(&view_what_if),
     .menu = menu,
-};
-
-const struct feature feature_what_if = {
-    .name = "what_if",
-    .grammar = &grammar,
-    .screens = &screens,
 };

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.console.command_rows import command_rows
+from tests.console.command_rows import noun_rows
 from tests.support.programs import CONSOLE_DRIVER, ROOT
 
-NOUNS = frozenset(re.findall(r'\{"([a-z-]+)", "', command_rows('nouns')))
+NOUNS = frozenset(re.findall(r'\{"([a-z-]+)", "', noun_rows()))
 C_TOKEN = re.compile(
     r"""/\*.*?\*/ | //[^\n]* | '(?:\\.|[^'\\])*'  # Comments and characters may contain quotes.
     | ((?: "(?:\\.|[^"\\\n])*" (?:\s|\\\n)* (?:[A-Z][A-Za-z0-9_]*\s*(?="))* )+)  # Literals, with macros between them.

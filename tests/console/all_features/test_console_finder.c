@@ -12,7 +12,6 @@
 #include "console/core/snapshot/timeline.h"
 #include "console/core/term/screen.h"
 #include "console/core/text/name_match.h"
-#include "console/core/views/screens.h"
 #include "console/features/brokers/screens.h"
 #include "console/features/changes/screens.h"
 #include "console/features/clients/screens.h"
@@ -263,8 +262,8 @@ static void test_every_link_leads_to_one_view(UNUSED void **state)
             assert_true(*name == NULL || view_named(*name) != NULL);
         }
     }
-    FEATURES_EACH(screens, screens) {
-        for (auto x = screens->extensions; x != NULL && *x != NULL; x++) {
+    FEATURES_EACH(list, extensions) {
+        for (auto x = list; *x != NULL; x++) {
             assert_true((*x)->view == NULL || view_named((*x)->view) != NULL);
         }
     }

@@ -1,7 +1,6 @@
 #include "console/core/app/interactive/screen_tasks.h"
 
 #include "console/core/feature.h"
-#include "console/core/views/screens.h"
 
 enum { REDRAW_MS = 100 };
 
@@ -27,12 +26,9 @@ void screen_tasks_start(struct task_host *host)
 {
     uv_timer_init(host->loop, &host->redraw);
     host->redraw.data = host;
-    FEATURES_EACH(screens, screens) {
-        if (screens->task == nullptr) {
-            continue;
-        }
+    FEATURES_EACH(ops, task) {
         struct running_task *task = MEM_PUSH(host->tasks, host->task_count, host->task_capacity);
-        *task = (struct running_task){screens->task, mem_zalloc(screens->task->state_size)};
+        *task = (struct running_task){ops, mem_zalloc(ops->state_size)};
         if (task->ops->start != nullptr) {
             task->ops->start(task->state, host);
         }
