@@ -4,6 +4,7 @@
 
 struct command_words;
 struct model;
+struct ui;
 struct view;
 
 /* A listing that `cluster bundle` stores. It must print no records and no tokens. */
@@ -47,6 +48,9 @@ struct feature {
     const struct screen_task *task; /* app/interactive/screen_tasks.h */
     const struct bundle_listing *bundle;
     const struct finder_source *finder;
+    const struct key_help *key_help; /* term/key_bindings.h */
+    /* Sees a key before the dialog of an action does. Returns true if it has handled the key. */
+    bool (*handle_dialog_key)(struct ui *ui, int key);
     /* Overwrites the secrets in `text`, a copy of the prompt's input, which has the words `w`. */
     void (*mask_prompt)(const struct view *v, const struct command_words *w, char *text);
 };

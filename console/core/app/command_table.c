@@ -4,6 +4,7 @@
 #include "console/core/app/interactive/console_options.h"
 #include "console/core/app/options.h"
 #include "console/core/app/output/print_contexts.h"
+#include "console/core/app/prompt_options.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/feature.h"
 #include "console/core/position.h"

@@ -3,9 +3,7 @@
 
 #include "common/base/prelude.h"
 
-struct command_call;
 struct options;
-struct ui;
 
 /* The commands that run one action from the shell. */
 /* Runs the command, prints its plan and outcome, and returns its exit status. */
@@ -20,11 +18,6 @@ int help_run(const struct options *o);
 void help_print(const struct options *o, FILE *to);
 /* Appends the barnabas(1) manual page in roff format. */
 void help_append_manual(struct bytes *to);
-
-/* Runs commands that are typed at the `:` prompt with options, which are parsed as in the shell.
- * These functions report errors on the message line. */
-/* Opens the preview of the command's action. */
-void prompt_options_run_action(struct ui *ui, const struct command_call *call);
 
 /* Tab completion for bash and zsh. The generated scripts call back into barnabas for candidates, so
  * they always match the installed version. */

@@ -276,7 +276,7 @@ static void man_keys_and_mouse(struct bytes *to)
         for (int k = 0; k < 4 && table[i].keys[k] != 0; k++) {
             text_add(left, "%s%s", k == 0 ? "" : ", ", keys_name(table[i].keys[k], TEXT_BUFFER));
         }
-        man_term(to, left, table[i].help);
+        man_term(to, left, keys_help(&table[i]));
     }
     man_heading(to, "MOUSE");
     man_text(to, "A click selects a tab or a row, and a second click opens the row. A click on a "

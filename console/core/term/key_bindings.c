@@ -2,6 +2,8 @@
 
 #include <wchar.h>
 
+#include "console/core/feature.h"
+
 static const struct key_binding table[] = {
     {INPUT_MENU,
      "menu",
@@ -46,11 +48,7 @@ static const struct key_binding table[] = {
     {INPUT_REMEDY, "remedy", "preview the problem's safe remedy, or show its evidence", {'*'}, 1},
     {INPUT_ELECT, "elect", "elect preferred leaders for the selected or marked rows", {'e'}, 3},
     {INPUT_MOVE, "move", "move replicas, or the leaders of a cell of the leader map", {'m'}, 3},
-    {INPUT_OFFSET,
-     "offsets",
-     "reset the offsets of a group or connector, or seek in records",
-     {'o'},
-     3},
+    {INPUT_OFFSET, "offsets", "reset the offsets of a group, or seek in records", {'o'}, 3},
     {INPUT_CANCEL, "cancel", "cancel the move, goal, transaction or search", {'x'}, 4},
     {INPUT_TAIL, "tail", "follow the records of the topic or partition", {'t'}, 5},
     {INPUT_PRODUCE, "produce", "produce a record to the topic", {'p'}, 13},
@@ -133,6 +131,16 @@ const struct key_binding *keys_table(int *count)
 {
     *count = (int)(sizeof table / sizeof *table);
     return table;
+}
+
+const char *keys_help(const struct key_binding *b)
+{
+    FEATURES_EACH(help, key_help) {
+        if (help->input == b->input) {
+            return help->text;
+        }
+    }
+    return b->help;
 }
 
 enum input keys_lookup(int key)

@@ -102,7 +102,7 @@ enum { KEYS_HINT_ALWAYS = 90 };
 struct key_binding {
     enum input input;
     const char *label; /* Short label for the hint bar; never empty. */
-    const char *help;  /* Description for the help screen and the manual; never empty. */
+    const char *help;  /* Never empty. See keys_help(). */
     /* The key codes that trigger this operation, terminated by 0. On-screen hints show the
      * first. */
     int keys[4];
@@ -112,10 +112,18 @@ struct key_binding {
     int hint;
 };
 
+/* A feature's replacement for the help of a key to which it gives another use. */
+struct key_help {
+    enum input input;
+    const char *text;
+};
+
 /* Returns all bindings in the order that the help lists them. */
 const struct key_binding *keys_table(int *count);
 /* Returns the title of the section of the help that starts with `b`, or NULL. */
 const char *keys_section_title(const struct key_binding *b);
+/* Returns the description for the help screen and the manual. */
+const char *keys_help(const struct key_binding *b);
 enum input keys_lookup(int key);
 /* Returns the key code that hints show for `input`. */
 int keys_first(enum input input);

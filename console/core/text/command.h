@@ -89,6 +89,7 @@ struct command {
 struct command_noun {
     const char *name;
     const char *summary;
+    const char *page_verb; /* It opens an object's page at the prompt. NULL means "describe". */
     /* Its commands ask for passwords. The prompt's history omits a rejected one with several
      * arguments, because a password may be among them. */
     bool takes_passwords;
@@ -109,8 +110,8 @@ struct grammar {
     const struct command_noun *nouns;
     const struct command_alias *aliases; /* Short forms: one word, which is not a noun. */
     const struct parameter *options;     /* Of all commands; each name occurs once. */
-    /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
-    void (*run_with_options)(struct ui *ui, const struct command_call *call);
+    /* Runs an action that was typed at the prompt. The UI cannot parse its options. */
+    void (*run_action)(struct ui *ui, const struct command_call *call);
 };
 
 /* A command with its arguments. It borrows the strings from which it was resolved. */

@@ -3,6 +3,7 @@
 #include "console/core/engine/copy_progress.h"
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/marked.h"
+#include "console/core/feature.h"
 #include "console/core/term/row_selection.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/ui_internal.h"
@@ -15,8 +16,7 @@ const char *action_dialog_find_obstacle(const struct ui *ui)
                                   : "in playback; Esc returns to live data";
 }
 
-/* Shows a warning and returns true if the console may not change the cluster now. */
-static bool is_forbidden(struct ui *ui)
+bool action_dialog_is_forbidden(struct ui *ui)
 {
     const char *obstacle = action_dialog_find_obstacle(ui);
     if (obstacle != NULL) {
@@ -35,8 +35,7 @@ static void apply_options(struct ui *ui)
     ui->refresh = ui->refresh || ui->action.plan.pending || ui->action.plan.copies_data;
 }
 
-/* Opens the confirmation preview for the action `spec`. Takes ownership of its contents. */
-static void open_action(struct ui *ui, struct action_spec *spec)
+void action_dialog_open(struct ui *ui, struct action_spec *spec)
 {
     struct err_text why;
     if (spec->ops != NULL && spec->ops->amend != NULL && spec->ops->amend(&ui->action, spec)) {
@@ -62,8 +61,7 @@ static size_t marked_count(const struct ui *ui)
     return row_selection_count(&ui_view(ui)->table.marks);
 }
 
-/* Copies the objects that the user marked in the table to `spec`. */
-static void add_marks(const struct ui *ui, struct action_spec *spec)
+void action_dialog_add_marks(const struct ui *ui, struct action_spec *spec)
 {
     const struct view *v = ui_view(ui);
     spec->marks = arena_array(&spec->arena, marked_count(ui) + 1, sizeof *spec->marks);
@@ -76,12 +74,11 @@ static void add_marks(const struct ui *ui, struct action_spec *spec)
     }
 }
 
-/* Shows the error and returns false if actions are disabled or `words` are not valid arguments. */
-static bool parse(struct ui *ui, struct action_spec *spec, const struct command *c,
-                  struct action_arguments arguments)
+bool action_dialog_parse(struct ui *ui, struct action_spec *spec, const struct command *c,
+                         struct action_arguments arguments)
 {
     struct err_text why;
-    if (is_forbidden(ui)) {
+    if (action_dialog_is_forbidden(ui)) {
         return false;
     }
     bool valid = command_check_count(c, arguments.count, &why) &&
@@ -91,51 +88,6 @@ static bool parse(struct ui *ui, struct action_spec *spec, const struct command 
         UI_WARN(ui, "%s", why.text);
     }
     return valid;
-}
-
-static void start_named(struct ui *ui, const char *name, const char *const words[], int count)
-{
-    struct action_spec spec;
-    if (parse(ui, &spec, command_named(ui->grammar, name),
-              (struct action_arguments){words, .count = count})) {
-        open_action(ui, &spec);
-    }
-}
-
-static void start_election(struct ui *ui, const struct object *o, bool is_forced)
-{
-    LOCAL_ARENA(arena);
-    struct action_spec spec;
-    bool is_in_topic = o->kind == &object_topic || o->kind == &object_partition;
-    if (marked_count(ui) > 0 && !is_in_topic && o->kind != &object_broker) {
-        UI_WARN(ui, "an election from this view covers the whole cluster; press U to unmark rows");
-        return;
-    }
-    const char *name = !is_in_topic || o->name == NULL ? NULL
-                       : o->kind == &object_topic
-                           ? o->name
-                           : arena_printf(&arena, "%s:%d", o->name, (int)o->number);
-    if (!parse(ui, &spec, command_named(ui->grammar, "partition elect"),
-               (struct action_arguments){&name, name != NULL, .copy.skips_handover = is_forced})) {
-        return;
-    }
-    if (o->name == NULL) {
-        add_marks(ui, &spec);
-    } else if (o->kind == &object_broker) {
-        spec.broker = (int32_t)o->number;
-    }
-    open_action(ui, &spec);
-}
-
-void action_dialog_elect(struct ui *ui, const struct object *o)
-{
-    start_election(ui, o, false);
-}
-
-/* Returns the change that a command names, or else the selected one, or else "last". */
-static const char *change_id(const struct ui *ui, const char *const words[], int count)
-{
-    return count > 0 ? words[0] : text_or(object_find_argument(ui_view(ui), "ID|last"), "last");
 }
 
 static bool takes(const struct command *c, const char *first_arguments)
@@ -187,9 +139,13 @@ static bool names_marked_rows(const struct ui *ui, const struct command *c,
            command_list_contains(c->options, "filter");
 }
 
-/* A command that omits its partition, broker or group applies to the selected one. */
-static void start_command(struct ui *ui, const struct command *c, struct action_arguments arguments)
+void action_dialog_run_command(struct ui *ui, const struct command *c,
+                               struct action_arguments arguments)
 {
+    if (ui_displayed_model(ui) == NULL) {
+        UI_INFORM(ui, "the cluster has not responded yet");
+        return;
+    }
     const char *const *words = arguments.words;
     int count = arguments.count;
     const char *named[COMMANDS_MAX_WORDS + 1];
@@ -200,10 +156,7 @@ static void start_command(struct ui *ui, const struct command *c, struct action_
         command_for_arguments(c, words, takes(c, "GROUP TO ") && shows_group(ui) ? 0 : count);
     c = &form;
     const struct object_kind *omitted = find_omitted(ui, c, words, count);
-    if (count == 0 && takes(c, "ID|last")) {
-        named[count++] = change_id(ui, words, 0);
-        words = named;
-    } else if (omitted != NULL) {
+    if (omitted != NULL) {
         struct object o = object_find(ui_view(ui), omitted);
         if (o.name == NULL) {
             UI_WARN(
@@ -216,8 +169,9 @@ static void start_command(struct ui *ui, const struct command *c, struct action_
         words = named;
         count++;
     }
-    if (!parse(ui, &spec, c,
-               (struct action_arguments){words, count, arguments.options, arguments.copy})) {
+    if (!action_dialog_parse(
+            ui, &spec, c,
+            (struct action_arguments){words, count, arguments.options, arguments.copy})) {
         return;
     }
     bool is_bulk = names_marked_rows(ui, c, &spec);
@@ -227,47 +181,9 @@ static void start_command(struct ui *ui, const struct command *c, struct action_
         return;
     }
     if (is_bulk || (takes_marks(ui, c, words) && spec.topic[0] == '\0')) {
-        add_marks(ui, &spec);
+        action_dialog_add_marks(ui, &spec);
     }
-    open_action(ui, &spec);
-}
-
-void action_dialog_run_command(struct ui *ui, const struct command *c,
-                               struct action_arguments arguments)
-{
-    const char *const *words = arguments.words;
-    int count = arguments.count;
-    if (strcmp(c->name, "change continue") == 0 && action_is_running(&ui->action) &&
-        (count == 0 || strcmp(words[0], ui->action.entry_id) == 0)) {
-        ui->panel.hidden = false;
-    } else if (ui_displayed_model(ui) == NULL) {
-        UI_INFORM(ui, "the cluster has not responded yet");
-    } else if (takes(c, "[TOPIC[-PARTITION]]") && count == 0 && marked_count(ui) > 0) {
-        struct object marked = object_selected(ui_view(ui), OBJECT_OF_ROW);
-        start_election(ui, &marked, arguments.copy.skips_handover);
-    } else {
-        start_command(ui, c, arguments);
-    }
-}
-
-static void forget(struct ui *ui, const char *id)
-{
-    struct err_text why;
-    if (is_forbidden(ui)) {
-        return;
-    }
-    if (change_journal_forget(ui->journal,
-                              change_journal_resolve_unfinished(ui->journal, id, TEXT_BUFFER),
-                              &why) == ERR_NONE) {
-        UI_INFORM(ui, "interrupted action abandoned; the changes it already made remain in effect");
-    } else {
-        UI_WARN(ui, "%s", why.text);
-    }
-}
-
-void action_dialog_forget(struct ui *ui, const struct command_call *call)
-{
-    forget(ui, change_id(ui, call->words, call->count));
+    action_dialog_open(ui, &spec);
 }
 
 bool action_dialog_offer_resume(struct ui *ui)
@@ -298,23 +214,6 @@ void action_dialog_quit(struct ui *ui)
     ui->quit_warned = true;
 }
 
-static void handle_resume_key(struct ui *ui, int key)
-{
-    struct change_entry *entry = ui->action.spec.entry;
-    ui->action.spec.entry = NULL;
-    action_free(&ui->action);
-    key = ui->panel.drawn ? key : 0;
-    if (key == 'r' || (keys_lookup(key) == INPUT_UNDO && entry->reversible)) {
-        start_named(ui, key == 'r' ? "change continue" : "change undo",
-                    (const char *const[]){entry->id}, 1);
-    } else if (key == 'c') {
-        forget(ui, entry->id);
-    } else {
-        UI_INFORM(ui, "postponed; use :change continue|undo|forget %s", entry->id);
-    }
-    change_entry_free(entry);
-}
-
 /* Not every terminal has a clipboard, so the dialog also shows a few lines of the command. */
 static void copy_kafka_command(struct ui *ui)
 {
@@ -341,19 +240,14 @@ static void copy_kafka_command(struct ui *ui)
 void action_dialog_handle_key(struct ui *ui, int key)
 {
     action_panel_update(&ui->panel, &ui->action);
-    if (ui->action.state == ACTION_RESUME_PROMPT) {
-        handle_resume_key(ui, key);
-        return;
+    FEATURES_EACH(handle, handle_dialog_key) {
+        if (handle(ui, key)) {
+            return;
+        }
     }
     if (keys_lookup(key) == INPUT_COPY && ui->action.state == ACTION_PREVIEW &&
         ui->action.plan.possible) {
         copy_kafka_command(ui);
-        return;
-    }
-    if (key == 't' && ui->action.plan.copies_data && action_is_running(&ui->action) &&
-        copy_progress_applies(&ui->action)) {
-        ui->panel.hidden = true;
-        command_open_prompt(ui, "cluster throttle ");
         return;
     }
     bool changes_nothing = ui->action.state <= ACTION_CHECKING;

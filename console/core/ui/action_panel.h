@@ -49,6 +49,5 @@ int action_row_count(const struct action *a);
  * afterwards. `rows` is the number of planned changes on screen. `whole` is false if the
  * terminal was too small for the panel. */
 void action_panel_mark_drawn(struct action_panel *p, const struct action *a, bool whole, int rows);
-/* Handles a key while the panel is open, except at the resume prompt. Returns false if the key
- * closed or hid the panel. */
+/* Handles a key while the panel is open. Returns false if the key closed or hid the panel. */
 bool action_panel_key(struct action_panel *p, struct action *a, int key, int64_t now_ms);

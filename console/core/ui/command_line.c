@@ -144,21 +144,14 @@ static bool run_call(struct ui *ui, const struct command_call *call, const char 
     if (c->view != NULL) {
         return open_view(ui, call, why);
     }
-    for (int i = 0; i < call->count; i++) {
-        if (command_word_is_option(call->words[i])) {
-            ui->grammar->run_with_options(ui, call);
-            return true;
-        }
-    }
-    action_dialog_run_command(ui, c, (struct action_arguments){call->words, .count = call->count});
+    ui->grammar->run_action(ui, call);
     return true;
 }
 
-const char *command_page_verb(const char *noun)
+const char *command_page_verb(const struct ui *ui, const char *name)
 {
-    return str_equal(noun, "topic")    ? "describe --flow"
-           : str_equal(noun, "broker") ? "describe --leaders"
-                                       : "describe";
+    const struct command_noun *noun = command_noun_named(ui->grammar, name);
+    return text_or(noun != NULL ? noun->page_verb : NULL, "describe");
 }
 
 /* Handles a line that is not a command. ":topic orders" opens the topic's page. */
@@ -166,7 +159,8 @@ static bool open_or_explain(struct ui *ui, const struct command_words *w, struct
 {
     LOCAL_ARENA(arena);
     struct err_text missing = {""};
-    const char *name = arena_printf(&arena, "%s %s", w->words[0], command_page_verb(w->words[0]));
+    const char *name =
+        arena_printf(&arena, "%s %s", w->words[0], command_page_verb(ui, w->words[0]));
     struct command_call call = {command_named(ui->grammar, name), {w->words[1]}, .count = 1};
     if (w->count == 2 && call.command != NULL && call.command->view != NULL &&
         command_check_count(call.command, 1, why) && open_view(ui, &call, &missing)) {

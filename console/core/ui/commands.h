@@ -9,14 +9,19 @@
  * rows that the user marked, or else to the row under the cursor. */
 /* Returns why the console may not change the cluster now, or NULL. */
 const char *action_dialog_find_obstacle(const struct ui *ui);
-/* Previews a preferred leader election for the object, or for the marked rows. */
-void action_dialog_elect(struct ui *ui, const struct object *o);
-/* Starts the admin action for a command typed at the prompt. If the command omits its partition or
- * group, the selected one is used. */
+/* Like action_dialog_find_obstacle(), but shows the reason. */
+bool action_dialog_is_forbidden(struct ui *ui);
+/* Previews the action of a command. If the command omits its partition, broker or group, the
+ * selected one is used. */
 void action_dialog_run_command(struct ui *ui, const struct command *c,
                                struct action_arguments arguments);
-/* The prompt's `change forget`. */
-void action_dialog_forget(struct ui *ui, const struct command_call *call);
+/* Its three steps, for a command that selects its objects in another way. The first shows the error
+ * and returns false if actions are disabled or the arguments are invalid. The second copies the
+ * marked rows to `spec`. The last takes ownership of the contents of `spec`. */
+bool action_dialog_parse(struct ui *ui, struct action_spec *spec, const struct command *c,
+                         struct action_arguments arguments);
+void action_dialog_add_marks(const struct ui *ui, struct action_spec *spec);
+void action_dialog_open(struct ui *ui, struct action_spec *spec);
 /* Offers to resume the cluster's interrupted action, if there is one. Returns false without
  * checking if the cluster id is unknown, the console is read-only or a prompt is open. */
 bool action_dialog_offer_resume(struct ui *ui);
@@ -32,8 +37,6 @@ void prompt_commands_set_theme(struct ui *ui, const struct command_call *call);
 void prompt_commands_set_mouse(struct ui *ui, const struct command_call *call);
 void prompt_commands_play_back(struct ui *ui, const struct command_call *call);
 void prompt_commands_export(struct ui *ui, const struct command_call *call);
-/* Opens the command's `prompt_view` for the selected row, or for the partition that it names. */
-void prompt_commands_open_row(struct ui *ui, const struct command_call *call);
 void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call);
 void prompt_commands_sort(struct ui *ui, const struct command_call *call);
 void prompt_commands_pause(struct ui *ui, const struct command_call *call);

@@ -57,24 +57,6 @@ bool prompt_commands_resolve_name(struct ui *ui, const char *name, char topic[AC
     return true;
 }
 
-void prompt_commands_open_row(struct ui *ui, const struct command_call *call)
-{
-    char topic[ACTION_TOPIC_BYTES];
-    const struct command *c = call->command;
-    const struct view *v = ui_view(ui);
-    const struct row *row = v->table.selection_lost ? NULL : table_selected(&v->table);
-    struct view_target to = VIEW_TARGET(c->prompt_view, .topic = topic);
-    if (call->count > 0 && !prompt_commands_resolve_name(ui, call->text, topic, &to.partition)) {
-        return;
-    }
-    if (call->count > 0 ? to.partition != ANY_PARTITION
-                        : row != NULL && view_open_row(v, row, &to) && to.ops == c->prompt_view) {
-        view_stack_open_target(ui, &to);
-    } else {
-        UI_INFORM(ui, "select a row first, to %s", c->help);
-    }
-}
-
 void prompt_commands_open_selected(struct ui *ui, UNUSED const struct command_call *call)
 {
     const struct view *v = ui_view(ui);

@@ -97,7 +97,7 @@ static void offer_object(const struct context *x, enum kind kind, const char *no
     int rank = rank_of(match, kind, "");
     if (match != NAME_MATCH_NONE && prompt_admit(x->choices, rank)) {
         LOCAL_ARENA(arena);
-        const char *text = arena_printf(&arena, "%s %s %s%s", noun, command_page_verb(noun),
+        const char *text = arena_printf(&arena, "%s %s %s%s", noun, command_page_verb(x->ui, noun),
                                         name[0] == '-' ? "-- " : "", command_quote(&arena, name));
         prompt_offer(x->choices, (struct prompt_choice){text, noun, name, help, rank, true});
     }
@@ -262,7 +262,7 @@ void command_complete(const void *ctx, struct prompt_choices *choices)
     struct command_words w;
     struct command_call call;
     command_split(choices->input, &w);
-    /* "pause connector" is a search, because that alias takes no arguments. */
+    /* "open transactions" is a search, because that command takes no arguments. */
     bool is_command = command_resolve(ui->grammar, w.words, w.count, &call) &&
                       (call.count == 0 || call.command->synopsis[0] != '\0' ||
                        kind_of(call.command) != KIND_COMMAND);

@@ -14,7 +14,7 @@ void view_stack_toggle_internal(struct ui *ui);
 
 void command_split(const char *text, struct command_words *out);
 /* Returns the verb of the command that opens the page of a "topic", a "broker" or another noun. */
-const char *command_page_verb(const char *noun);
+const char *command_page_verb(const struct ui *ui, const char *name);
 /* Lists the completions for the `:` prompt. `ctx` is the struct ui. */
 void command_complete(const void *ctx, struct prompt_choices *choices);
 /* Draws the open prompt on `row` and its help above. Returns the first row used. */

@@ -63,7 +63,7 @@ static void help_value(const struct row *row, struct cell *c)
     } else if (row->id.number <= IS_SECTION) {
         cell_styled(c, STYLE_DIM, text_or(row->item, ""));
     } else {
-        cell_text(c, ((const struct key_binding *)row->item)->help);
+        cell_text(c, keys_help(row->item));
         c->style = row->id.number == IS_KEY_OF_OTHER_SCREENS ? STYLE_DIM : STYLE_NORMAL;
     }
 }

@@ -76,17 +76,6 @@ struct object object_find(const struct view *v, const struct object_kind *kind)
                                     : (struct object){.view = v};
 }
 
-const char *object_find_argument(const struct view *v, const char *placeholder)
-{
-    const struct object_kind *const kinds[] = {select_row(v).kind, v->ops->object};
-    FOR_EACH(kind, kinds, ARRAY_LENGTH(kinds)) {
-        if (*kind != NULL && str_equal((*kind)->placeholder, placeholder)) {
-            return object_find(v, *kind).name;
-        }
-    }
-    return NULL;
-}
-
 bool object_is_changed_in_bulk(const struct object_kind *kind)
 {
     return kind == &object_topic || kind == &object_group;

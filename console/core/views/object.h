@@ -47,8 +47,6 @@ enum object_role { OBJECT_OF_ROW, OBJECT_OF_VIEW, OBJECT_OF_SCREEN, OBJECT_ROLE_
 struct object object_selected(const struct view *v, enum object_role role);
 /* Returns the row's object if it is of this kind, else the view's, else one without a kind. */
 struct object object_find(const struct view *v, const struct object_kind *kind);
-/* Like object_find(), for the kind that has this placeholder. Returns only the name, or NULL. */
-const char *object_find_argument(const struct view *v, const char *placeholder);
 /* Returns true for topics and groups, whose marked rows one command can change or delete. */
 bool object_is_changed_in_bulk(const struct object_kind *kind);
 /* Returns true if `row` is the object's row, or is marked. */

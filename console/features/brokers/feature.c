@@ -64,7 +64,7 @@ static const struct row_action menu[] = {
 };
 
 const struct feature feature_brokers = {
-    .nouns = NOUNS({"broker", "maintenance and disks", .position = 40}),
+    .nouns = NOUNS({"broker", "maintenance and disks", "describe --leaders", .position = 40}),
     .commands = commands,
     .aliases = ALIASES({"links", "cluster describe --links", .position = 70},
                        {"brokers", "broker list", .position = 90},

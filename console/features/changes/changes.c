@@ -3,11 +3,9 @@
 #include "console/base/time_format.h"
 #include "console/core/app/interactive/screen_tasks.h"
 #include "console/core/app/output/listing.h"
-#include "console/core/change_journal/change_journal.h"
 #include "console/core/change_journal/change_list.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/term/column.h"
-#include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 #include "console/features/changes/screens.h"
 
@@ -248,23 +246,3 @@ const struct view_ops view_change = {
     .head = details_head,
     LISTING(.json = changes_json, .csv_lists = {"changes", "left_out"}),
 };
-
-void changes_open_list(struct ui *ui, UNUSED const struct command_call *call)
-{
-    view_stack_open(ui, &view_changes);
-}
-
-void changes_open_one(struct ui *ui, const struct command_call *call)
-{
-    struct change_entry *entry = NULL;
-    struct err_text why;
-    const char *id = call->count > 0
-                         ? call->words[0]
-                         : text_or(object_find(ui_view(ui), &object_change).name, "last");
-    if (change_journal_load(ui->journal, id, &entry, &why) != ERR_NONE) {
-        UI_WARN(ui, "%s", why.text);
-        return;
-    }
-    view_stack_push(ui, &VIEW_TARGET(&view_change, .name = entry->id));
-    change_entry_free(entry);
-}

@@ -1,6 +1,5 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
-#include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/features/changes/commands.h"
@@ -11,20 +10,21 @@
 
 static const struct command commands[] = {
     {"change list", "", "list the cluster changes made from this machine, newest first",
-     .run = change_commands_list, .prompt = changes_open_list, .prompt_view = &view_changes,
+     .run = change_commands_list, .prompt = change_dialogs_list, .prompt_view = &view_changes,
      .access = COMMAND_LOCAL},
     {"change describe", "ID|last", "show the objects of a change, with their old and new values",
-     .run = change_commands_describe, .prompt = changes_open_one, .prompt_view = &view_change,
-     .access = COMMAND_LOCAL, .example = "last"},
+     .run = change_commands_describe, .prompt = change_dialogs_describe,
+     .prompt_view = &view_change, .access = COMMAND_LOCAL, .example = "last"},
     {"change undo", "ID|last",
      "undo a change; exits with 1 if an object has changed again or cannot be restored",
-     .action = &action_undo, .options = "save-plan", .example = "last"},
-    {"change continue", "ID|last", "continue an interrupted change", .action = &action_resume,
-     .run = cluster_restart_resume, .parameters = cluster_restart_resume_parameters,
-     .prepare = cluster_restart_prepare, .options = "dry-run confirm kafka-command",
+     .action = &action_undo, .prompt = change_dialogs_preview, .options = "save-plan",
      .example = "last"},
+    {"change continue", "ID|last", "continue an interrupted change", .action = &action_resume,
+     .prompt = change_dialogs_continue, .run = cluster_restart_resume,
+     .parameters = cluster_restart_resume_parameters, .prepare = cluster_restart_prepare,
+     .options = "dry-run confirm kafka-command", .example = "last"},
     {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
-     .run = change_commands_forget, .prompt = action_dialog_forget, .access = COMMAND_LOCAL,
+     .run = change_commands_forget, .prompt = change_dialogs_forget, .access = COMMAND_LOCAL,
      .example = "last"},
     {.name = nullptr},
 };
@@ -47,5 +47,6 @@ const struct feature feature_changes = {
     .subtabs = SUBTABS({"Cluster", 80, "Changes", .view = &view_changes}),
     .menu = menu,
     .task = &changes_task,
+    .handle_dialog_key = change_dialogs_handle_key,
     .conditions = changes_conditions,
 };

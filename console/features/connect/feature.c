@@ -113,5 +113,8 @@ const struct feature feature_connect = {
     .extensions =
         VIEW_EXTENSIONS(&connect_in_topics, &connect_in_partitions, &connect_in_all_views),
     .finder = &connect_finder,
+    .key_help =
+        &(const struct key_help){INPUT_OFFSET,
+                                 "reset the offsets of a group or connector, or seek in records"},
     .mask_prompt = connect_mask_prompt,
 };

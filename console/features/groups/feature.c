@@ -1,5 +1,4 @@
 #include "console/core/app/options.h"
-#include "console/core/app/output/print_view_once.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/text/command.h"
@@ -11,6 +10,15 @@
 #include "console/features/groups/kinds.h"
 #include "console/features/groups/screens.h"
 
+/* Lets the table appear after one poll, unless --sample asks for the status too. */
+static enum err prepare_list(struct options *o, UNUSED struct err_text *text)
+{
+    if (o->sample_ms < 0 && o->format == FORMAT_TABLE && !o->list.has_details) {
+        o->sample_ms = 0;
+    }
+    return ERR_NONE;
+}
+
 static enum err prepare_reset(struct options *o, struct err_text *text)
 {
     err_set(text, "%s: --format csv requires --dry-run", o->command->name);
@@ -19,8 +27,8 @@ static enum err prepare_reset(struct options *o, struct err_text *text)
 
 static const struct command commands[] = {
     {"group list", "[TOPIC]", "list the groups with their lag", .view = &view_groups,
-     .prepare = once_prepare_group_list, .options = "details",
-     .common = "list the groups with their lag", .position = 10},
+     .prepare = prepare_list, .options = "details", .common = "list the groups with their lag",
+     .position = 10},
     {"group describe", "GROUP", "show a group's members, offsets and lag", .view = &view_group,
      .options = "filter", .example = "billing",
      .common = "show a group's offsets, and why it lags"},

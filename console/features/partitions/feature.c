@@ -1,5 +1,4 @@
 #include "console/core/app/options.h"
-#include "console/core/app/output/print_view_once.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
@@ -13,6 +12,13 @@
 #include "console/features/partitions/kinds.h"
 #include "console/features/partitions/screens.h"
 #include "console/features/records/records.h"
+
+/* Makes the view of one topic include its config overrides. */
+static enum err prepare_details(struct options *o, UNUSED struct err_text *text)
+{
+    o->list.has_details = true;
+    return ERR_NONE;
+}
 
 static const struct command commands[] = {
     {"cluster describe --leaders", "",
@@ -32,8 +38,7 @@ static const struct command commands[] = {
      .action = &action_acknowledge_losses, .example = "--dry-run", .position = 250},
 
     {"topic describe", "TOPIC", "show a topic's partitions and replicas", .view = &view_partitions,
-     .prepare = print_view_prepare_details, .options = "filter", .example = "orders",
-     .position = 40},
+     .prepare = prepare_details, .options = "filter", .example = "orders", .position = 40},
     {"topic describe --flow", "TOPIC",
      "show who writes and reads a topic, and how far behind the readers are",
      .view = &view_partition, .example = "orders"},
@@ -61,11 +66,12 @@ static const struct command commands[] = {
     {"partition list --damage", "", "list the damaged ranges of all replicas",
      .view = &view_damage},
     {"partition describe", "TOPIC-PARTITION", "show a partition's writers, readers and keys",
-     .view = &view_partition, .prompt = prompt_commands_open_row, .prompt_view = &view_partition,
-     .options = "filter", .example = "orders-3"},
+     .view = &view_partition, .prompt = partition_dialogs_prompt_describe, .options = "filter",
+     .example = "orders-3"},
     {"partition elect", "[TOPIC[-PARTITION]]",
      "elect preferred leaders for a partition, a topic, broker=ID or the whole cluster",
-     .action = &action_elect, .file_action = &action_elect_file,
+     .action = &action_elect, .prompt = partition_dialogs_prompt_elect,
+     .file_action = &action_elect_file,
      .file_help = "FILE lists partitions, as for kafka-leader-election.sh",
      .file_synopsis = "@FILE", .options = "save-plan force", .example = "orders"},
     {"partition elect --to", "TOPIC-PARTITION BROKER",
@@ -190,7 +196,7 @@ static const struct row_action menu[] = {
 
     {KINDS(&object_topic, &object_partition, &object_cluster, &object_broker),
      "elect preferred leaders", "partition elect", INPUT_ELECT, .takes_marks = true,
-     .run = action_dialog_elect, .position = 70},
+     .run = partition_dialogs_elect, .position = 70},
     {KINDS(&object_partition), "elect an unclean leader", "partition elect --unclean",
      .takes_marks = true, .format = format_unclean},
     {KINDS(&object_broker_pair), "move the leaders of these partitions",
@@ -256,6 +262,7 @@ const struct feature feature_partitions = {
                        {"Cluster", 20, "Moves", .view = &view_reassignments}),
     .menu = menu,
     .task = &key_session_task,
+    .handle_dialog_key = partition_dialogs_handle_key,
     .bundle = BUNDLE_LISTINGS({"partitions.json", "partition list", false},
                               {"reassignments.json", "partition list --reassignments", false},
                               {"damage.json", "partition list --damage", true}),

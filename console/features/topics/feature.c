@@ -94,7 +94,7 @@ static const struct row_action menu[] = {
 };
 
 const struct feature feature_topics = {
-    .nouns = NOUNS({"topic", "topics and their records", .position = 20}),
+    .nouns = NOUNS({"topic", "topics and their records", "describe --flow", .position = 20}),
     .commands = commands,
     .aliases = ALIASES({"topics", "topic list", .position = 110}),
     .placeholders = placeholders,

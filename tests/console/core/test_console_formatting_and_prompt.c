@@ -135,7 +135,7 @@ static void test_key_table_is_valid(void **state)
     assert_string_equal(keys_name(KEY_CTRL('l'), name), "Ctrl+L");
     for (int i = 0; i < count; i++) {
         /* Each key's description must fit beside the key names on an 80-column help screen. */
-        assert_true(strlen(table[i].help) <= 64);
+        assert_true(strlen(keys_help(&table[i])) <= 64);
         for (int k = 0; k < 4 && table[i].keys[k] != 0; k++) {
             assert_string_not_equal(keys_name(table[i].keys[k], name), "");
             for (int other = 1; other < KEY_CODE_UNKNOWN;

@@ -40,12 +40,6 @@ static void report_gaps(const struct gaps *gaps)
     }
 }
 
-enum err print_view_prepare_details(struct options *o, UNUSED struct err_text *text)
-{
-    o->list.has_details = true;
-    return ERR_NONE;
-}
-
 static void print_text(struct view *v, const struct gaps *gaps, FILE *to)
 {
     const struct listing *listing = listing_of(v->ops);
@@ -87,14 +81,6 @@ static bool print_model(const struct model *m, const struct view_target *target,
     }
     view_free(v);
     return true;
-}
-
-enum err once_prepare_group_list(struct options *o, UNUSED struct err_text *text)
-{
-    if (o->sample_ms < 0 && o->format == FORMAT_TABLE && !o->list.has_details) {
-        o->sample_ms = 0;
-    }
-    return ERR_NONE;
 }
 
 /* Loads the last cluster state in the --replay recording into *m. Returns the exit status: 0, or 2

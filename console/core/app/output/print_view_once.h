@@ -7,11 +7,5 @@
 /* Returns the exit status: 0 on success, 1 if the output cannot be written, 2 for invalid
  * arguments, or 3 if the output is incomplete (text/gaps.h) or the named object does not exist. */
 int print_view_run(const struct options *o);
-/* Makes a view of one topic include its config overrides. Never fails. */
-enum err print_view_prepare_details(struct options *o, struct err_text *text);
-
-/* Lets the table of `group list` appear after one poll, unless --sample asks for the status too. */
-enum err once_prepare_group_list(struct options *o, struct err_text *text);
-
 /* Prints the header lines and the table of a loaded view. */
 void print_view_table(struct view *v, FILE *out);

@@ -1,0 +1,94 @@
+/* The `change` commands at the prompt, and the keys of the offer to finish an interrupted change.
+ */
+#include "console/core/app/prompt_options.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/ui/commands.h"
+#include "console/features/changes/screens.h"
+
+/* Returns the change that a command names, or else the selected one, or else "last". */
+static const char *find_id(const struct ui *ui, const struct command_call *call)
+{
+    return call->count > 0 ? call->words[0]
+                           : text_or(object_find(ui_view(ui), &object_change).name, "last");
+}
+
+void change_dialogs_list(struct ui *ui, UNUSED const struct command_call *call)
+{
+    view_stack_open(ui, &view_changes);
+}
+
+void change_dialogs_describe(struct ui *ui, const struct command_call *call)
+{
+    struct change_entry *entry = nullptr;
+    struct err_text why;
+    if (change_journal_load(ui->journal, find_id(ui, call), &entry, &why) != ERR_NONE) {
+        UI_WARN(ui, "%s", why.text);
+        return;
+    }
+    view_stack_push(ui, &VIEW_TARGET(&view_change, .name = entry->id));
+    change_entry_free(entry);
+}
+
+void change_dialogs_preview(struct ui *ui, const struct command_call *call)
+{
+    const struct command_call with_id = {call->command, {find_id(ui, call)}, .count = 1};
+    prompt_options_run_action(ui, call->count > 0 ? call : &with_id);
+}
+
+void change_dialogs_continue(struct ui *ui, const struct command_call *call)
+{
+    bool names_current = call->count == 0 || ARRAY_ANY(word, call->words, call->count,
+                                                       str_equal(*word, ui->action.entry_id));
+    if (names_current && action_is_running(&ui->action)) {
+        ui->panel.hidden = false;
+    } else {
+        change_dialogs_preview(ui, call);
+    }
+}
+
+static void forget(struct ui *ui, const char *id)
+{
+    struct err_text why;
+    if (action_dialog_is_forbidden(ui)) {
+        return;
+    }
+    id = change_journal_resolve_unfinished(ui->journal, id, TEXT_BUFFER);
+    if (change_journal_forget(ui->journal, id, &why) == ERR_NONE) {
+        UI_INFORM(ui, "interrupted action abandoned; the changes it already made remain in effect");
+    } else {
+        UI_WARN(ui, "%s", why.text);
+    }
+}
+
+void change_dialogs_forget(struct ui *ui, const struct command_call *call)
+{
+    forget(ui, find_id(ui, call));
+}
+
+static void start(struct ui *ui, const char *command, const char *id)
+{
+    action_dialog_run_command(ui, command_named(ui->grammar, command),
+                              (struct action_arguments){&id, .count = 1});
+}
+
+bool change_dialogs_handle_key(struct ui *ui, int key)
+{
+    if (ui->action.state != ACTION_RESUME_PROMPT) {
+        return false;
+    }
+    struct change_entry *entry = ui->action.spec.entry;
+    ui->action.spec.entry = nullptr;
+    action_free(&ui->action);
+    key = ui->panel.drawn ? key : 0;
+    if (key == 'r') {
+        start(ui, "change continue", entry->id);
+    } else if (keys_lookup(key) == INPUT_UNDO && entry->reversible) {
+        start(ui, "change undo", entry->id);
+    } else if (key == 'c') {
+        forget(ui, entry->id);
+    } else {
+        UI_INFORM(ui, "postponed; use :change continue|undo|forget %s", entry->id);
+    }
+    change_entry_free(entry);
+    return true;
+}
