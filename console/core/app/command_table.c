@@ -94,6 +94,39 @@ static void collect(const struct feature *f)
     }
 }
 
+/* Returns the placeholder for one of action_ops.arguments. */
+static const char *placeholder_of(typeof(action_spec_set_topic) *set)
+{
+    static const struct {
+        typeof(set) set;
+        const char *placeholder;
+    } setters[] = {{action_spec_set_topic, "TOPIC"},
+                   {action_spec_set_partition, "TOPIC-PARTITION"},
+                   {action_spec_set_group, "GROUP"},
+                   {action_spec_set_broker, "BROKER"}};
+    auto found = ARRAY_FIND(setter, setters, ARRAY_LENGTH(setters), setter->set == set);
+    ASSERT(found != nullptr); /* A command with any other must state its synopsis. */
+    return found->placeholder;
+}
+
+static const char *derive_synopsis(const struct command *c)
+{
+    static struct arena synopses;
+    char words[TEXT_MAX] = "";
+    for (size_t i = 0; c->action != nullptr && i < ARRAY_LENGTH(c->action->arguments); i++) {
+        if (c->action->arguments[i] != nullptr) {
+            text_add(words, " %s", placeholder_of(c->action->arguments[i]));
+        }
+    }
+    PARAMETERS_EACH(row, command_table_parameters(c)) {
+        if (str_equal(row->name, PARAMETER_ARGUMENT)) {
+            ASSERT(row->value != nullptr);
+            text_add(words, " %s", row->value);
+        }
+    }
+    return arena_strdup(&synopses, words + strspn(words, " "));
+}
+
 /* Copies the first option of each name. */
 static void copy_options(struct parameter *to)
 {
@@ -131,6 +164,11 @@ static struct grammar build_grammar()
     collect(&core);
     for (auto f = feature_all(); *f != nullptr; f++) {
         collect(*f);
+    }
+    for (struct command *c = all.commands; c->name != nullptr; c++) {
+        if (c->synopsis == nullptr) {
+            c->synopsis = derive_synopsis(c);
+        }
     }
     struct command *end = by_noun;
     for (const struct command_noun *noun = all.nouns; noun->name != nullptr; noun++) {

@@ -36,7 +36,8 @@ struct command {
      * selects wherever it stands among the arguments. */
     const char *name;
     /* The arguments, from which their allowed number follows: "[X]" is optional and "..." repeats.
-     * Placeholders such as TOPIC select the candidates of Tab completion. */
+     * Placeholders such as TOPIC select the candidates of Tab completion. If it is NULL, it follows
+     * from the `arguments` of the command's action, and from its parameters. */
     const char *synopsis;
     const char *help;
     bool option_has_value; /* The value of the form's option is the last word of `synopsis`. */

@@ -45,9 +45,10 @@ static const char *store(const struct parameter *row, const char *word, void *to
         *PUSH_ITEM(arena, *(struct word_list *)member) = arena_strdup(arena, word);
         break;
     }
-    return row->parse != nullptr ? row->parse(member, word)
-           : word[0] == '\0'     ? row->value
-                                 : nullptr;
+    if (row->parse != nullptr) {
+        return row->parse(member, word);
+    }
+    return word[0] == '\0' && !is_argument(row) ? row->value : nullptr;
 }
 
 enum err parameter_store_option(const struct parameter *row, const char *word, void *to,

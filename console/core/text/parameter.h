@@ -3,7 +3,7 @@
  * A command has a struct of its own, and a table with one row for each member:
  *
  *     static const struct parameter parameters[] = {
- *         {PARAMETER_ARGUMENT, STORED_IN(struct undelete, names)},
+ *         {PARAMETER_ARGUMENT, .value = "NAME...", STORED_IN(struct undelete, names)},
  *         {"replace", 0, nullptr, "delete a topic that has taken the name",
  *          STORED_IN(struct undelete, replaces)},
  *         {.name = nullptr},
@@ -48,7 +48,7 @@ struct parameter_member {
 /* For an option whose `parse` sets several members of the command's own struct. */
 #define STORED_IN_WHOLE(type) .member = {PARAMETER_PARSED, 0, sizeof(type), sizeof(type)}
 
-/* The name of a row that takes the next argument. The command's synopsis names the arguments. */
+/* The name of a row that takes the next argument. Its `value` is its word in the synopsis. */
 #define PARAMETER_ARGUMENT ""
 
 struct parameter {

@@ -53,14 +53,14 @@ static const struct command commands[] = {
     {"group reset --create-share", "NAME TO TOPIC[-PARTITION]",
      "create a share group that starts at TO, which is as in `group reset`",
      .action = &action_create_share_group, .example = "workers earliest jobs"},
-    {"group skip", "GROUP TOPIC-PARTITION OFFSET [DEAD_LETTER_TOPIC]",
-     "get a group past a bad record: copy the records from its committed offset through OFFSET to "
-     "a dead-letter topic, and commit the next offset when the group has no members. It waits for "
-     "that for 2 minutes, or for --timeout",
+    {"group skip",
+     .help = "get a group past a bad record: copy the records from its committed offset through "
+             "OFFSET to a dead-letter topic, and commit the next offset when the group has no "
+             "members. It waits for that for 2 minutes, or for --timeout",
      .action = &action_group_skip, .prepare = group_skip_prepare,
      .confirm = "GROUP, or access if the copies have more readers",
      .example = "billing orders:2 798 --confirm billing"},
-    {"group delete", "GROUP", "delete an empty group and its offsets",
+    {"group delete", .help = "delete an empty group and its offsets",
      .action = &action_group_delete, .options = "filter", .confirm = "GROUP",
      .example = "billing --confirm billing", .position = 120},
     {"group remove-member", "GROUP MEMBER|all",

@@ -50,8 +50,8 @@ static const char *parse_offset(void *member, const char *word)
 }
 
 static const struct parameter parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct skip, offset), .parse = parse_offset},
-    {PARAMETER_ARGUMENT, STORED_IN(struct skip, dead_letter_topic)},
+    {PARAMETER_ARGUMENT, .value = "OFFSET", STORED_IN(struct skip, offset), .parse = parse_offset},
+    {PARAMETER_ARGUMENT, .value = "[DEAD_LETTER_TOPIC]", STORED_IN(struct skip, dead_letter_topic)},
     {"dead-letter", 0, "TOPIC",
      "the topic for the copies of skipped records, which is created if it is missing (default: the "
      "source's name with .dlq)",

@@ -9,11 +9,12 @@
 #define GOAL_SYNOPSIS "rebuild|drain|fill|rack|disk|grow|rebalance [BROKER]"
 
 static const struct command commands[] = {
-    {"broker evacuate --mark-only", "BROKER",
-     "only begin the maintenance; the controller moves the leaders unless a node runs Apache Kafka",
+    {"broker evacuate --mark-only",
+     .help = "only begin the maintenance; the controller moves the leaders unless a node runs "
+             "Apache Kafka",
      .action = &action_begin_maintenance, .example = "2", .position = 110},
-    {"broker return-leaders --mark-only", "BROKER",
-     "only end the maintenance; the controller returns the leaders that it has moved",
+    {"broker return-leaders --mark-only",
+     .help = "only end the maintenance; the controller returns the leaders that it has moved",
      .action = &action_end_maintenance, .example = "2", .position = 130},
 
     {"healing describe", "",

@@ -29,7 +29,7 @@ static void extend_timeout(struct action_spec *spec, int64_t objects)
 }
 
 static const struct parameter parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct apply_spec, path)},
+    {PARAMETER_ARGUMENT, .value = "FILE", STORED_IN(struct apply_spec, path)},
     {"prune", 0, nullptr,
      "also delete the topics, their settings, ACLs, quotas and policies that the file's sections "
      "omit",

@@ -19,9 +19,9 @@ static const struct command commands[] = {
      "could not be read",
      .run = cluster_export_run, .parameters = export_parameters, .example = "--prefix shop.",
      .position = 210},
-    {"cluster apply", "FILE",
-     "make the cluster match a file in the format of cluster export; --dry-run exits with 0 (no "
-     "difference) or 4 (drift)",
+    {"cluster apply",
+     .help = "make the cluster match a file in the format of cluster export; --dry-run exits with "
+             "0 (no difference) or 4 (drift)",
      .action = &action_apply, .prepare = apply_prepare, .options = "throttle",
      .confirm = "cluster for destructive changes", .example = "topics.yaml --dry-run"},
     {.name = nullptr},

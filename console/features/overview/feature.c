@@ -20,13 +20,14 @@ static const struct parameter cluster_check_parameters[] = {
 };
 
 static const struct parameter broker_check_parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct check_options, broker), .parse = parameter_parse_broker},
+    {PARAMETER_ARGUMENT, .value = "BROKER", STORED_IN(struct check_options, broker),
+     .parse = parameter_parse_broker},
     {OPTION_WAIT, STORED_IN(struct check_options, waits)},
     {.name = nullptr},
 };
 
 static const struct parameter group_check_parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct check_options, group)},
+    {PARAMETER_ARGUMENT, .value = "GROUP", STORED_IN(struct check_options, group)},
     {OPTION_WAIT, STORED_IN(struct check_options, waits)},
     {.name = nullptr},
 };
@@ -62,15 +63,15 @@ static const struct command commands[] = {
     {"topic list --names", "", "print only the names, which takes a single request",
      .run = metadata_listings_topic_names, .options = "filter", .formats = "csv", .position = 30},
 
-    {"group check", "GROUP",
-     "test whether a group is keeping up; exits with 0 (yes), 1 (no) or 3 (unknown)",
+    {"group check",
+     .help = "test whether a group is keeping up; exits with 0 (yes), 1 (no) or 3 (unknown)",
      .run = health_check_run, .parameters = group_check_parameters,
      .prepare = health_check_prepare_group, .is_check = true, .example = "billing", .position = 70},
 
     {"broker list --apis", "", "list the versions of the APIs that each broker supports",
      .run = metadata_listings_apis, .options = "filter", .formats = "csv", .position = 30},
-    {"broker check", "BROKER",
-     "test whether a broker is safe to restart; exits with 0 (yes), 2 (no) or 3 (unknown)",
+    {"broker check",
+     .help = "test whether a broker is safe to restart; exits with 0 (yes), 2 (no) or 3 (unknown)",
      .run = health_check_run, .parameters = broker_check_parameters, .is_check = true,
      .example = "2 --wait --timeout 5m", .position = 80},
     {.name = nullptr},

@@ -21,7 +21,7 @@ struct leader_balance {
 };
 
 static const struct parameter parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct leader_balance, measure)},
+    {PARAMETER_ARGUMENT, .value = "[count|traffic]", STORED_IN(struct leader_balance, measure)},
     {"by", 0, "count|traffic",
      "even out the number of leaders (the default), or their bytes per second, which are first "
      "measured for 10 s",

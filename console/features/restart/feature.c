@@ -14,7 +14,8 @@ static const struct parameter restart_parameters[] = {
 };
 
 static const struct parameter continue_parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct restart_options, node), .parse = parameter_parse_broker},
+    {PARAMETER_ARGUMENT, .value = "NODE", STORED_IN(struct restart_options, node),
+     .parse = parameter_parse_broker},
     {OPTION_EXEC, STORED_IN(struct restart_options, command)},
     {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
     {OPTION_ALLOW_OUTAGE, STORED_IN(struct restart_options, allows_outage)},
@@ -22,14 +23,16 @@ static const struct parameter continue_parameters[] = {
 };
 
 static const struct parameter end_parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct restart_options, node), .parse = parameter_parse_broker},
+    {PARAMETER_ARGUMENT, .value = "NODE", STORED_IN(struct restart_options, node),
+     .parse = parameter_parse_broker},
     {OPTION_EXEC, STORED_IN(struct restart_options, command)},
     {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
     {.name = nullptr},
 };
 
 static const struct parameter retire_parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct restart_options, node), .parse = parameter_parse_broker},
+    {PARAMETER_ARGUMENT, .value = "BROKER", STORED_IN(struct restart_options, node),
+     .parse = parameter_parse_broker},
     {OPTION_EXEC, STORED_IN(struct restart_options, command)},
     {OPTION_NODE_TIMEOUT, STORED_IN(struct restart_options, timeout_ms)},
     {OPTION_ALLOW_OUTAGE, STORED_IN(struct restart_options, allows_outage)},
@@ -43,21 +46,22 @@ static const struct command commands[] = {
      .run = cluster_restart_run, .parameters = restart_parameters,
      .prepare = cluster_restart_prepare, .access = COMMAND_WRITES, .options = "dry-run confirm",
      .example = "--exec 'ssh {host} sudo systemctl restart barnabasd'", .position = 170},
-    {"cluster continue-restart", "NODE",
-     "continue a rolling restart whose console has died, from the node that it has left marked",
+    {"cluster continue-restart",
+     .help =
+         "continue a rolling restart whose console has died, from the node that it has left marked",
      .run = cluster_restart_continue, .parameters = continue_parameters,
      .prepare = cluster_restart_prepare, .access = COMMAND_WRITES, .options = "dry-run confirm",
      .example = "2 --exec './restart-node {host}'"},
-    {"cluster end-outage", "NODE",
-     "end a restart or a retirement whose console has died: remove the node's mark, and return its "
-     "leaders. With --exec, start the node first if it is down",
+    {"cluster end-outage",
+     .help = "end a restart or a retirement whose console has died: remove the node's mark, and "
+             "return its leaders. With --exec, start the node first if it is down",
      .run = cluster_restart_end_outage, .parameters = end_parameters,
      .prepare = cluster_restart_prepare, .access = COMMAND_WRITES, .options = "dry-run confirm",
      .example = "2"},
 
-    {"broker retire", "BROKER",
-     "take a node out of the cluster for good: drain it, have it stopped, and remove its vote and "
-     "its registrations. BROKER may be a dedicated controller",
+    {"broker retire",
+     .help = "take a node out of the cluster for good: drain it, have it stopped, and remove its "
+             "vote and its registrations. BROKER may be a dedicated controller",
      .run = broker_retire_run, .parameters = retire_parameters, .prepare = cluster_restart_prepare,
      .access = COMMAND_WRITES, .options = "throttle dry-run confirm", .confirm = "BROKER",
      .example = "4 --dry-run", .position = 190},

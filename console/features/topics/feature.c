@@ -23,7 +23,7 @@ static const struct command commands[] = {
      .action = &action_topic_grow, .confirm = "TOPIC",
      .example = "orders --partitions 12 --confirm orders", .option_has_value = true,
      .position = 120},
-    {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
+    {"topic delete", .help = "delete a topic and all its records", .action = &action_topic_delete,
      .options = "filter", .confirm = "TOPIC", .example = "orders --confirm orders",
      .position = 140},
     {"topic truncate", "TOPIC[-PARTITION] [TO]",
@@ -33,15 +33,15 @@ static const struct command commands[] = {
      .file_help = "FILE lists offsets, as for kafka-delete-records.sh", .file_synopsis = "@FILE",
      .options = "save-plan", .confirm = "TOPIC, or cluster for several",
      .example = "orders 7d --confirm orders", .position = 170},
-    {"topic undelete", "HELD-TOPIC...",
-     "bring back held topics with their settings and group offsets; give a name, a topic id or a "
-     "pattern such as 'app-*'",
+    {"topic undelete",
+     .help = "bring back held topics with their settings and group offsets; give a name, a topic "
+             "id or a pattern such as 'app-*'",
      .action = &action_topic_undelete,
      .confirm = "NAME with --replace, cluster to replace several, or access if --as adds readers",
      .example = "orders"},
-    {"topic undelete --strays", "NAME...",
-     "after the loss of all metadata, recreate topics and group offsets from the brokers' strays; "
-     "NAME may be a topic id or a pattern",
+    {"topic undelete --strays",
+     .help = "after the loss of all metadata, recreate topics and group offsets from the brokers' "
+             "strays; NAME may be a topic id or a pattern",
      .action = &action_topic_adopt, .example = "'*' --dry-run"},
     {"topic purge", "NAME",
      "erase all deleted topics of this name and their restore points, and wait for every broker; "

@@ -17,7 +17,7 @@
 enum { USUAL_REPLICATION_FACTOR = 3, ONLINE_TIMEOUT_MS = 50000, LISTED_PARTITIONS_MAX = 20 };
 
 static const struct parameter parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct stray_selection, names)},
+    {PARAMETER_ARGUMENT, .value = "NAME...", STORED_IN(struct stray_selection, names)},
     {OPTION_NO_GROUPS, STORED_IN(struct stray_selection, skips_groups)},
     {OPTION_ALLOW_LOSS, STORED_IN(struct stray_selection, allows_loss)},
     {.name = nullptr},

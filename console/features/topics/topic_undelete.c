@@ -21,7 +21,7 @@ struct undeletion {
 };
 
 static const struct parameter parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct undeletion, words)},
+    {PARAMETER_ARGUMENT, .value = "HELD-TOPIC...", STORED_IN(struct undeletion, words)},
     {OPTION_AS, STORED_IN(struct undeletion, new_name)},
     {"replace", 0, nullptr, "delete a topic that has taken the name",
      STORED_IN(struct undeletion, replaces), .position = 700},
