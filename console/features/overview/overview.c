@@ -21,11 +21,6 @@
 
 DEFINE_ROW_TEST(has_problem, struct overview_line, it->cause.reason != MODEL_REASON_NONE)
 
-bool overview_needs_action(const struct model_cause *c)
-{
-    return c->reason != MODEL_REASON_NONE && c->reason != MODEL_REASON_GROUP_CATCHING_UP;
-}
-
 static void severity_value(const struct row *row, struct cell *c)
 {
     const struct overview_line *l = row->item;
@@ -36,18 +31,6 @@ static void severity_value(const struct row *row, struct cell *c)
 }
 
 DEFINE_CELL(what_value, struct overview_line, model_cause_text(&it->cause, c->text))
-
-/* A ">" prefix, as in ">3m", means that the problem already existed when the console started. */
-void overview_since_value(const struct row *row, struct cell *c)
-{
-    const struct overview_line *l = row->item;
-    const struct model *m = row->owner;
-    bool before = l->cause.since_ms == m->first_ms && l->cause.reason != MODEL_REASON_UNREACHABLE;
-    cell_sort_by(c, model_age_ms(m, l->cause.since_ms));
-    if (model_known(c->number) && model_now_ms(m) > m->first_ms) {
-        text_add(c->text, "%s%s", before ? ">" : "", TEXT_AGE(c->number));
-    }
-}
 
 DEFINE_CELL(remedy_value, struct overview_line, cell_text(c, it->cause.remedy))
 

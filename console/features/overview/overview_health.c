@@ -2,6 +2,7 @@
  * only the notices below them scroll. The frame counts every cause that is not shown. */
 
 #include "console/core/health/group_causes.h"
+#include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/totals.h"
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
@@ -34,6 +35,23 @@ struct entries {
     int problems; /* The number of entries before the first notice. */
     int selected; /* -1 if the cursor is not on a cause. */
 };
+
+bool overview_needs_action(const struct model_cause *c)
+{
+    return c->reason != MODEL_REASON_NONE && c->reason != MODEL_REASON_GROUP_CATCHING_UP;
+}
+
+/* A ">" prefix, as in ">3m", means that the problem already existed when the console started. */
+void overview_since_value(const struct row *row, struct cell *c)
+{
+    const struct overview_line *l = row->item;
+    const struct model *m = row->owner;
+    bool before = l->cause.since_ms == m->first_ms && l->cause.reason != MODEL_REASON_UNREACHABLE;
+    cell_sort_by(c, model_age_ms(m, l->cause.since_ms));
+    if (model_known(c->number) && model_now_ms(m) > m->first_ms) {
+        text_add(c->text, "%s%s", before ? ">" : "", TEXT_AGE(c->number));
+    }
+}
 
 static const struct overview_line *shown_line(const struct table *t, size_t index)
 {
