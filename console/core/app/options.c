@@ -165,14 +165,8 @@ static enum err take_option(int argc, char **argv, int *at, struct arguments *a,
 {
     const struct command *form = find_form(a, argv[*at]);
     if (form != NULL) {
-        const char *equals = strchr(argv[*at], '=');
-        bool value_follows = form->option_has_value && equals == NULL && *at + 1 < argc &&
-                             !command_word_is_option(argv[*at + 1]);
-        return select_form(a, form,
-                           value_follows    ? argv[++*at]
-                           : equals != NULL ? equals + 1
-                                            : NULL,
-                           text);
+        const char *value = command_take_form_value(form, (const char *const *)argv, argc, at);
+        return select_form(a, form, value, text);
     }
     struct given_option *g = &a->options[a->option_count];
     RETURN_IF_ERROR(read_option(argc - *at + 1, argv + *at - 1, g, text));

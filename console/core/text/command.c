@@ -78,6 +78,19 @@ const struct command *command_find_form(const struct command *c, const char *opt
     return c;
 }
 
+const char *command_take_form_value(const struct command *form, const char *const words[],
+                                    int count, int *at)
+{
+    const char *equals = strchr(words[*at], '=');
+    if (equals != NULL) {
+        return equals + 1;
+    }
+    /* After "--", the value stays where it is, as the last argument. */
+    bool follows =
+        form->option_has_value && *at + 1 < count && !command_word_is_option(words[*at + 1]);
+    return follows ? words[++*at] : NULL;
+}
+
 bool command_resolve(const struct grammar *g, const char *const words[], int count,
                      struct command_call *out)
 {
@@ -89,12 +102,9 @@ bool command_resolve(const struct grammar *g, const char *const words[], int cou
         if (form == NULL) {
             continue;
         }
-        const char *equals = strchr(out->words[i], '=');
-        /* After "--", the value stays where it is, as the last argument. */
-        bool value_follows = form->option_has_value && equals == NULL && i + 1 < out->count &&
-                             !command_word_is_option(out->words[i + 1]);
-        const char *value = value_follows ? out->words[i + 1] : equals != NULL ? equals + 1 : NULL;
-        ARRAY_REMOVE(out->words, out->count, i, value_follows ? 2 : 1);
+        int last = i;
+        const char *value = command_take_form_value(form, out->words, out->count, &last);
+        ARRAY_REMOVE(out->words, out->count, i, last - i + 1);
         if (value != NULL) {
             out->words[out->count++] = value;
         }

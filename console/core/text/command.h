@@ -135,6 +135,9 @@ bool command_resolve(const struct grammar *g, const char *const words[], int cou
                      struct command_call *out);
 /* Returns the form of `c` that `option` selects, such as --members or --partitions=6, or NULL. */
 const struct command *command_find_form(const struct command *c, const char *option);
+/* words[*at] selects `form`. Returns the option's value or NULL, and moves *at to its last word. */
+const char *command_take_form_value(const struct command *form, const char *const words[],
+                                    int count, int *at);
 /* Returns the form after `c`, which must be a row of the table and not a copy, or NULL. */
 const struct command *command_next_form(const struct command *c);
 /* Returns the option that selects `c`, such as "--members", or NULL if `c` is not a form. */

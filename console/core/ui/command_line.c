@@ -113,6 +113,14 @@ void command_split(const char *text, struct command_words *out)
     }
 }
 
+const struct command *command_of_line(const struct ui *ui, const char *line)
+{
+    struct command_words w;
+    struct command_call call;
+    command_split(text_or(line, ""), &w);
+    return command_resolve(ui->grammar, w.words, w.count, &call) ? call.command : NULL;
+}
+
 /* Returns the typed line from word number `index` on. */
 static const char *text_from(const char *text, const struct command_words *w, int index)
 {

@@ -53,22 +53,12 @@ static void list_entries(const struct view *v, enum input key, struct entries *o
     }
 }
 
-/* Returns the command with which `line` starts, or NULL if `line` is NULL. */
-static const struct command *find_command(const struct ui *ui, const char *line)
-{
-    struct command_words w;
-    struct command_call call;
-    command_split(text_or(line, ""), &w);
-    return w.count > 0 && command_resolve(ui->grammar, w.words, w.count, &call) ? call.command
-                                                                                : NULL;
-}
-
 /* Returns why the entry is unavailable, or NULL. */
 static const char *find_obstacle(const struct ui *ui, const struct entry *e)
 {
     const struct row_action *a = e->action;
     const struct object *o = &e->object;
-    const struct command *c = find_command(ui, a->line);
+    const struct command *c = command_of_line(ui, a->line);
     bool writes = c != NULL && (command_is_action(c) || c->access == COMMAND_WRITES);
     bool needs_row = a->line == NULL || a->takes_marks || strchr(a->line, '{') != NULL;
     if (writes && action_dialog_find_obstacle(ui) != NULL) {
@@ -133,7 +123,7 @@ static const struct command *find_entry_command(const struct ui *ui, const struc
 {
     struct command_words w;
     struct command_call call;
-    const struct command *c = find_command(ui, a->line);
+    const struct command *c = command_of_line(ui, a->line);
     command_split(line, &w);
     bool is_command = command_resolve_name(ui->grammar, w.words, w.count, &call);
     ASSERT(c != NULL && is_command);
@@ -359,7 +349,7 @@ static void draw_entry(const struct ui *ui, const struct entry *e, struct screen
     enum { LABEL_COLUMN = 8, MIN_LABEL_CELLS = 12, NOTE_COLUMN = 46 };
     const struct row_action *a = e->action;
     const char *obstacle = find_obstacle(ui, e);
-    const struct command *c = a->has_several_commands ? NULL : find_command(ui, a->line);
+    const struct command *c = a->has_several_commands ? NULL : command_of_line(ui, a->line);
     int columns = screen_columns(s);
     const char *note = obstacle != NULL             ? TEXT_FORMAT("(%s)", obstacle)
                        : c != NULL && columns >= 80 ? TEXT_FORMAT(":%s", c->name)

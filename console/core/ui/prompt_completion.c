@@ -246,11 +246,9 @@ static void complete_argument(const struct ui *ui, struct prompt_choices *choice
 
 unsigned ui_prompt_parts(const struct ui *ui)
 {
-    struct command_words w;
-    struct command_call call;
-    command_split(ui->prompt.open && ui->prompt.lead == ':' ? ui->prompt.text : "", &w);
-    const char *synopsis =
-        command_resolve(ui->grammar, w.words, w.count, &call) ? call.command->synopsis : "";
+    const struct command *c =
+        ui->prompt.open && ui->prompt.lead == ':' ? command_of_line(ui, ui->prompt.text) : NULL;
+    const char *synopsis = c != NULL ? c->synopsis : "";
     const struct placeholder *first =
         completion_find_placeholder(TEXT_FORMAT("%.*s", (int)strcspn(synopsis, " "), synopsis));
     return first != NULL ? first->prompt_parts : 0;

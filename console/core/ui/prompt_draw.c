@@ -8,14 +8,15 @@
 enum { MAX_HELP_ROWS = 3, MAX_ARGUMENT_ROWS = 4, KIND_CELLS = 10, MIN_NAME_CELLS = 20 };
 
 /* Draws the input, scrolled so that the cursor is visible. */
-static void draw_input(const struct ui *ui, const struct command_words *w, struct screen *s,
-                       int row)
+static void draw_input(const struct ui *ui, struct screen *s, int row)
 {
     LOCAL_ARENA(arena);
     const struct prompt *p = &ui->prompt;
     char *text = arena_strdup(&arena, p->text);
+    struct command_words w;
+    command_split(p->text, &w);
     FEATURES_EACH(mask, mask_prompt) {
-        mask(ui_view(ui), w, text);
+        mask(ui_view(ui), &w, text);
     }
     const char *before = arena_printf(&arena, "%.*s", (int)p->cursor, text);
     const char *visible = text_suffix(before, screen_columns(s) - 4);
@@ -92,15 +93,11 @@ int prompt_draw(const struct ui *ui, struct screen *s, int row)
     const struct prompt_choices *choices = &p->choices;
     char title[TEXT_MAX] = "Find a view, action, topic, group or broker";
     char help[TEXT_MAX] = "";
-    struct command_call call;
-    struct command_words w;
-    command_split(p->text, &w);
-    draw_input(ui, &w, s, row);
+    draw_input(ui, s, row);
     if (p->lead != ':') {
         return draw_filter_help(ui, s, row);
     }
-    const struct command *c =
-        command_resolve(ui->grammar, w.words, w.count, &call) ? call.command : NULL;
+    const struct command *c = command_of_line(ui, p->text);
     if (c != NULL) {
         command_usage(c, title);
     }

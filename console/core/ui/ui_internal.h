@@ -13,6 +13,8 @@ void view_stack_toggle_help(struct ui *ui);
 void view_stack_toggle_internal(struct ui *ui);
 
 void command_split(const char *text, struct command_words *out);
+/* Returns the command with which `line` starts, or NULL. `line` may be NULL. */
+const struct command *command_of_line(const struct ui *ui, const char *line);
 /* Returns the verb of the command that opens the page of a "topic", a "broker" or another noun. */
 const char *command_page_verb(const struct ui *ui, const char *name);
 /* Lists the completions for the `:` prompt. `ctx` is the struct ui. */

@@ -159,12 +159,7 @@ const struct bundle_part *bundle_parts_list(const struct options *o, struct aren
     struct poll_scope scope = {.parts =
                                    1u << MODEL_CLUSTER | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS};
     const struct model *m = NULL;
-    char why[ONCE_ERROR_BYTES];
-    if (poll_snapshot_once(o, &scope, NULL, &m, why) != 0) {
-        return NULL;
-    }
-    if (m == NULL) {
-        PRINT_ERROR("%s", why);
+    if (poll_once_or_report(o, &scope, NULL, &m) != 0) {
         return NULL;
     }
     /* Unlike DescribeQuorum, DescribeStatistics lists the voters while they have no leader. */

@@ -4,7 +4,6 @@
 #include "common/base/prelude.h"
 
 struct options;
-struct view;
 
 /* The `change` commands that use only the local change journal. Each returns the exit status. */
 int change_commands_list(const struct options *o);

@@ -414,7 +414,6 @@ int health_check_run(const struct options *o)
                                    [MODEL_HEALTH_CRITICAL] = CHECK_CRITICAL,
                                    [MODEL_HEALTH_UNKNOWN] = CHECK_UNKNOWN};
     const struct model *m = NULL;
-    char why[ONCE_ERROR_BYTES];
     char summary[TEXT_MAX];
     bool of_broker = given->broker != MODEL_NO_BROKER;
     struct poll_scope scope = {.everything = given->group == NULL,
@@ -438,11 +437,7 @@ int health_check_run(const struct options *o)
     if (!of_broker && !given->waits && given->group == NULL && o->sample_ms > 0) {
         scope.parts |= 1u << MODEL_OFFSETS; /* For the lag of in-sync followers. */
     }
-    if (poll_snapshot_once(o, &scope, poll_duration_ms, &m, why) != 0) {
-        return CHECK_UNKNOWN;
-    }
-    if (m == NULL) {
-        PRINT_ERROR("%s", why);
+    if (poll_once_or_report(o, &scope, poll_duration_ms, &m) != 0) {
         return CHECK_UNKNOWN;
     }
     enum model_health health = check(o, m, summary);

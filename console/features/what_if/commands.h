@@ -3,21 +3,12 @@
 
 #include "console/core/app/options.h"
 
-struct json_t;
-struct model;
-struct view_target;
-
 /* Strings are NULL unless given. */
 struct what_if_options {
     const char *rack;
     const char *brokers;
     bool prints_commands;
 };
-
-static inline const struct what_if_options *what_if_options_of(const struct options *o)
-{
-    return o->own;
-}
 
 /* Implements `cluster what-if`: prints what the loss of a rack or of some nodes would affect. */
 enum err what_if_prepare(struct options *o, struct err_text *text);

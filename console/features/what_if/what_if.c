@@ -242,14 +242,10 @@ enum err what_if_prepare(struct options *o, struct err_text *text)
 int what_if_run(const struct options *o)
 {
     const struct model *m = NULL;
-    char why[ONCE_ERROR_BYTES];
     struct poll_scope scope = {
         .parts = OUTAGE_REPORT_PARTS, .everything = true, .restart_safety = true};
-    if (poll_snapshot_once(o, &scope, once_quorum_wait_ms, &m, why) != 0) {
+    if (poll_once_or_report(o, &scope, once_quorum_wait_ms, &m) != 0) {
         return CHECK_UNKNOWN;
-    }
-    if (m == NULL) {
-        return fail(why);
     }
     LOCAL_ARENA(arena);
     int status = report(o, m, &arena);

@@ -1,6 +1,7 @@
 /* The what-if view: one row for each partition, group and transactional id that the loss of a rack
  * or of some nodes would affect. */
 #include "console/core/app/output/listing.h"
+#include "console/core/app/prompt_options.h"
 #include "console/core/prediction/outage_report.h"
 #include "console/core/term/column.h"
 #include "console/core/ui/commands.h"
@@ -211,25 +212,15 @@ static void open_what_if_for_selection(struct ui *ui)
     view_stack_push(ui, &VIEW_TARGET(&view_what_if, .arguments = (const char *)ids.data));
 }
 
-static void what_if_open(struct ui *ui, const char *rack, const char *nodes)
-{
-    if (rack == NULL && nodes == NULL) {
-        open_what_if_for_selection(ui);
-    } else {
-        view_stack_push(ui, &VIEW_TARGET(&view_what_if, .name = rack, .arguments = nodes));
-    }
-}
-
 void what_if_prompt(struct ui *ui, const struct command_call *call)
 {
     LOCAL_ARENA(arena);
     struct options o;
-    struct err_text why;
     if (call->count == 0) {
-        what_if_open(ui, NULL, NULL);
-    } else if (options_parse_prompt(call, &arena, &o, &why) == ERR_NONE) {
-        what_if_open(ui, what_if_options_of(&o)->rack, what_if_options_of(&o)->brokers);
-    } else {
-        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
+        open_what_if_for_selection(ui);
+    } else if (prompt_options_parse(ui, call, &arena, &o)) {
+        const struct what_if_options *given = o.own;
+        view_stack_push(
+            ui, &VIEW_TARGET(&view_what_if, .name = given->rack, .arguments = given->brokers));
     }
 }

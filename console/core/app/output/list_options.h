@@ -3,6 +3,8 @@
 
 #include "console/core/app/options.h"
 
+struct view;
+
 /* Returns true if an option chooses rows, their order or columns. */
 bool list_options_are_given(const struct options *o);
 /* Filters and sorts a loaded table, and leaves it the columns to print: the chosen ones, or those
@@ -12,6 +14,9 @@ bool list_options_apply(const struct options *o, struct table *t);
 bool list_options_filter(struct table *t, const char *expression);
 /* With --watch, separates the next table from the one before: a terminal is cleared. */
 void list_options_begin_output(const struct options *o);
+/* Applies the options, and prints a loaded view that needs no snapshot. Returns as
+ * list_options_apply() does. */
+bool list_options_print_view(const struct options *o, struct view *v);
 /* Begins a table that belongs to no view, with a column for each field that has a heading. */
 void list_options_begin_table(struct table *t, const struct field_table *fields,
                               struct arena *arena);

@@ -1,4 +1,4 @@
-/* Prints a table that belongs to no view, in any format. */
+/* Prints a table that shows no snapshot, in any format. */
 #include "console/core/app/output/list_options.h"
 
 #include "console/base/json_strings.h"
@@ -21,20 +21,29 @@ void list_options_begin_table(struct table *t, const struct field_table *fields,
     table_begin(t);
 }
 
+bool list_options_print_view(const struct options *o, struct view *v)
+{
+    if (!list_options_apply(o, &v->table)) {
+        return false;
+    }
+    if (o->format == FORMAT_JSON) {
+        json_text_print_new(json_of_view(v), stdout);
+    } else if (o->format == FORMAT_CSV) {
+        csv_print(v, &(struct gaps){0}, stdout);
+    } else {
+        table_print(&v->table, stdout);
+    }
+    return true;
+}
+
 bool list_options_print(const struct options *o, struct table *t)
 {
     table_end(t);
-    bool is_valid = list_options_apply(o, t);
     t->exports_columns |= t->fields == NULL;
     const struct view_ops ops = {.fields = t->fields};
     struct view view = {.ops = &ops, .scope.ops = &ops, .table = *t};
-    if (is_valid && o->format == FORMAT_JSON) {
-        json_text_print_new(json_of_view(&view), stdout);
-    } else if (is_valid && o->format == FORMAT_CSV) {
-        csv_print(&view, &(struct gaps){0}, stdout);
-    } else if (is_valid) {
-        table_print(t, stdout);
-    }
+    bool is_valid = list_options_print_view(o, &view);
+    *t = view.table;
     table_free(t);
     return is_valid;
 }

@@ -210,6 +210,18 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
                       why);
 }
 
+int poll_once_or_report(const struct options *options, struct poll_scope *scope,
+                        once_duration *duration_ms, const struct model **m)
+{
+    char why[ONCE_ERROR_BYTES];
+    int status = poll_snapshot_once(options, scope, duration_ms, m, why);
+    if (status == 0 && *m == NULL) {
+        PRINT_ERROR("%s", why);
+        return 3;
+    }
+    return status;
+}
+
 int poll_once_watch(const struct options *options, struct poll_scope *scope, once_printer *print,
                     void *ctx)
 {

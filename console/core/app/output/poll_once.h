@@ -21,6 +21,10 @@ int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
                        once_duration *duration_ms, const struct model **m,
                        char why[ONCE_ERROR_BYTES]);
 
+/* Like poll_snapshot_once(), but also prints the error and returns 3 if nothing was fetched. */
+int poll_once_or_report(const struct options *o, struct poll_scope *scope,
+                        once_duration *duration_ms, const struct model **m);
+
 /* Prints a snapshot, and returns false to end the command. */
 typedef bool once_printer(void *ctx, const struct model *m);
 

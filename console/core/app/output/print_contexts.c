@@ -1,8 +1,6 @@
 #include "console/core/app/output/print_contexts.h"
 
-#include "console/base/json_strings.h"
 #include "console/core/app/interactive/multi_cluster_monitor.h"
-#include "console/core/app/output/csv_output.h"
 #include "console/core/app/output/list_options.h"
 #include "console/core/app/output/listing.h"
 #include "console/core/poller/session.h"
@@ -32,14 +30,8 @@ int print_contexts_run(const struct options *o)
     view_reload(v);
     int status =
         ARRAY_ALL(c, v->contexts->items, v->contexts->count, model_known(c->age_ms)) ? 0 : 3;
-    if (!list_options_apply(o, &v->table)) {
+    if (!list_options_print_view(o, v)) {
         status = 2;
-    } else if (o->format == FORMAT_JSON) {
-        json_text_print_new(json_of_view(v), stdout);
-    } else if (o->format == FORMAT_CSV) {
-        csv_print(v, &(struct gaps){0}, stdout);
-    } else {
-        table_print(&v->table, stdout);
     }
     view_free(v);
     multi_cluster_monitor_stop(r.contexts);

@@ -189,14 +189,10 @@ static int print_one_snapshot(struct printer *p, struct poll_scope *scope)
 {
     const struct options *o = p->options;
     const struct model *m = NULL;
-    char why[ONCE_ERROR_BYTES];
     int status = o->replay != NULL ? load_last_snapshot(o, &m)
-                                   : poll_snapshot_once(o, scope, sampling_listing_ms, &m, why);
+                                   : poll_once_or_report(o, scope, sampling_listing_ms, &m);
     if (m != NULL) {
         print_listing(p, m);
-    } else if (status == 0) {
-        PRINT_ERROR("%s", why);
-        status = 3;
     }
     model_unref(m);
     return status;
