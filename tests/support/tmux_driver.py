@@ -50,10 +50,11 @@ class Terminal:
         """Puts the cursor on the row that contains the text, by a filter that stays.
 
         The first row is not a substitute. A slow machine can add rows above it, and opening the prompt or the menu ties the
-        cursor to the row that it is on, if there is one yet.
+        cursor to the row that it is on, if there is one yet. The console also refuses Enter just after it has moved the cursor
+        to a new problem, unless a key has moved the cursor since.
         """
         self.expect(re.escape(text))
-        self.keys('/"%s"' % text, 'Enter')
+        self.keys('/"%s"' % text, 'Enter', 'g')
 
     def quit(self):
         """Presses q, and waits until the console has written its recording and ended."""
