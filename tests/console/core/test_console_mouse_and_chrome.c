@@ -6,7 +6,6 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/features/backups/screens.h"
 #include "console/features/brokers/screens.h"
 #include "console/features/changes/screens.h"
 #include "console/features/clients/screens.h"
@@ -79,7 +78,6 @@ static void test_every_tab_has_a_name_and_responds_to_a_click(void **state)
                 {"Disks", &view_log_dirs, 4},
                 {"Transactions", &view_transactions, 4},
                 {"Healing", &view_healing, 4},
-                {"Backups", &view_backups, 4},
                 {"Changes", &view_changes, 4},
                 {"Security", &view_users, 3},
                 {"Limits", &view_limits, 4}};

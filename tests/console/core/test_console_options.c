@@ -94,8 +94,8 @@ static void test_errors_name_the_option(void **state)
          "unknown command partition list-damage; did you mean \"partition list --damage\"?"},
         {"token expire x",
          "unknown command token expire; did you mean \"token renew\" or \"token delete\"?"},
-        {"reset g 0",
-         "unknown command reset; did you mean \"group reset\" or \"connector reset\"?"},
+        {"export x",
+         "unknown command export; did you mean \"cluster export\" or \"token export\"?"},
         {"quota raise", "unknown command quota raise; choose list, alter, delete"},
         {"kafka:9092", "unknown command kafka:9092; to connect to a broker, use -b kafka:9092"},
     };
