@@ -43,7 +43,8 @@ static bool is_unscoped(const struct view_target *to)
     return to->topic == NULL && to->group == NULL && to->name == NULL && to->command == NULL &&
            to->client == NULL && to->arguments == NULL && to->broker == MODEL_NO_BROKER &&
            to->reason == MODEL_REASON_NONE && to->events.from_ms == 0 && to->events.to_ms == 0 &&
-           to->events.user == NULL && !to->has_pair && to->section == NULL;
+           to->events.user == NULL && !to->has_pair && to->section == NULL &&
+           to->word_count == 0;
 }
 
 static void enter_view(struct ui *ui, struct view *v)

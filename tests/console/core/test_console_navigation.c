@@ -115,6 +115,17 @@ static void test_screens_keep_cursor_and_filter(void **state)
     assert_line("4 of 4 rows");
 }
 
+static void test_a_pattern_limits_only_its_own_list_of_topics(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys(":topic list ord*\n");
+    assert_line("1 of 1 rows");
+    keys("3");
+    assert_line("3 of 3 rows");
+    keys(":topic list ord*\n");
+    assert_line("1 of 1 rows");
+}
+
 static void assert_lag(const struct model *m, const char *expected)
 {
     struct cell c = {0};
@@ -272,6 +283,8 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_status_line_names_cause_and_age, start, stop),
         cmocka_unit_test_setup_teardown(test_log_dirs_of_a_dead_broker_are_stale, start, stop),
         cmocka_unit_test_setup_teardown(test_screens_keep_cursor_and_filter, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_pattern_limits_only_its_own_list_of_topics, start,
+                                        stop),
         cmocka_unit_test_setup_teardown(test_follower_lag_is_in_words, start, stop),
         cmocka_unit_test_setup_teardown(test_pane_has_a_row_per_replica, start, stop),
         cmocka_unit_test_setup_teardown(test_leader_picker, start, stop),
