@@ -4,13 +4,12 @@
 #include "console/core/engine/action_ops.h"
 #include "console/features/changes/kinds.h"
 
-static enum err load_entry(struct action_spec *spec, struct err_text *text)
+static enum err load_entry(struct action_spec *spec, const char *word, struct err_text *text)
 {
     bool undo = spec->ops == &action_undo;
     struct change_entry *entry = NULL;
     const char *id =
-        undo ? spec->args[0]
-             : change_journal_resolve_unfinished(spec->journal, spec->args[0], TEXT_BUFFER);
+        undo ? word : change_journal_resolve_unfinished(spec->journal, word, TEXT_BUFFER);
     enum err e = change_journal_load(spec->journal, id, &entry, text);
     bool undoes_last = undo && strcmp(id, "last") == 0;
     /* Repeating the command must neither apply the change again nor undo an older one unasked. */
@@ -32,5 +31,5 @@ static enum err load_entry(struct action_spec *spec, struct err_text *text)
     return e;
 }
 
-const struct action_ops action_undo = {.parse = load_entry};
-const struct action_ops action_resume = {.parse = load_entry};
+const struct action_ops action_undo = {.arguments = {load_entry}};
+const struct action_ops action_resume = {.arguments = {load_entry}};
