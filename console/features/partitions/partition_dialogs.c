@@ -58,13 +58,13 @@ void partition_dialogs_prompt_describe(struct ui *ui, const struct command_call 
     char topic[ACTION_TOPIC_BYTES];
     const struct view *v = ui_view(ui);
     const struct row *row = v->table.selection_lost ? nullptr : table_selected(&v->table);
-    struct view_target to = VIEW_TARGET(&view_partition, .topic = topic);
+    struct view_target to = VIEW_TARGET(call->command->view, .topic = topic);
     if (call->count > 0 && !prompt_commands_resolve_name(ui, call->text, topic, &to.partition)) {
         return;
     }
     if (call->count > 0
             ? to.partition != ANY_PARTITION
-            : row != nullptr && view_open_row(v, row, &to) && to.ops == &view_partition) {
+            : row != nullptr && view_open_row(v, row, &to) && to.ops == call->command->view) {
         view_stack_open_target(ui, &to);
     } else {
         UI_INFORM(ui, "select a row first, to %s", call->command->help);
