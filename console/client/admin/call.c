@@ -9,7 +9,7 @@
 #include "common/wire/reflection.h"
 #include "console/client/admin_client.h"
 
-enum { RETRY_MS = 250 };
+enum { RETRY_MS = 100, STORE_RETRY_MS = 250 };
 
 struct pending_call {
     struct admin admin;
@@ -147,9 +147,10 @@ static void on_response(void *ctx, const struct client_result *from)
         p->result->code = from->kafka_error;
         p->result->message = arena_strdup(p->admin.arena, from->error_message);
     }
-    p->request.timeout_ms = MIN(p->request.timeout_ms, p->deadline_ms - monotonic_ms()) - RETRY_MS;
-    if (p->request.timeout_ms > RETRY_MS && should_repeat(p)) {
-        admin_client_defer(p->admin.client, RETRY_MS, send_attempt, p);
+    int pause_ms = p->call.reads_store ? STORE_RETRY_MS : RETRY_MS;
+    p->request.timeout_ms = MIN(p->request.timeout_ms, p->deadline_ms - monotonic_ms()) - pause_ms;
+    if (p->request.timeout_ms > pause_ms && should_repeat(p)) {
+        admin_client_defer(p->admin.client, (uint64_t)pause_ms, send_attempt, p);
     } else if (p->admin.done != nullptr) {
         p->admin.done(p->admin.ctx, p->result);
     } else {

@@ -166,7 +166,7 @@ static void test_repetition_ends_at_the_timeout(UNUSED void **state)
     admin.retries = true;
     admin.timeout_ms = 800;
     assert_int_not_equal(admin_first_failure(describe_readers()).code, KAFKA_NONE);
-    assert_in_range(count_requests("DescribeGroups"), 0, 3);
+    assert_in_range(count_requests("DescribeGroups"), 0, 8); /* One in 100 ms at most. */
 }
 
 static void test_change_with_unknown_outcome_is_not_repeated(UNUSED void **state)
