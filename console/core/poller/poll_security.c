@@ -12,7 +12,7 @@
 #include "console/client/config/connection_options.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/outage_marks.h"
-#include "console/core/text/security_syntax.h"
+#include "console/core/snapshot/security_names.h"
 
 enum { PROBE_EVERY_MS = 30000 };
 
@@ -109,7 +109,7 @@ static void add_foreign_quota(struct model *m,
         list->items[list->count++] =
             (struct security_entry){.kind = SECURITY_QUOTA,
                                     .name = arena_printf(&m->arena, "%s %s", entity, key),
-                                    .value = quota_value(&m->arena, limit->value),
+                                    .value = security_quota_value(&m->arena, limit->value),
                                     .principal = "",
                                     .quota = key};
     }
@@ -149,7 +149,7 @@ static void on_quotas(struct call *c, const void *response)
         }
         for (int j = 0; j < entry->values.count; j++) {
             e.quota = wire_str_dup(&m->arena, entry->values.items[j].key);
-            e.value = quota_value(&m->arena, entry->values.items[j].value);
+            e.value = security_quota_value(&m->arena, entry->values.items[j].value);
             poll_add_security_entry(m, e);
         }
     }

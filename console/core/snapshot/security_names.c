@@ -34,6 +34,12 @@ const char *security_unescape(struct arena *arena, const char *word)
     return name;
 }
 
+const char *security_quota_value(struct arena *arena, double limit)
+{
+    const char *brief = arena_printf(arena, "%.15g", limit);
+    return strtod(brief, NULL) == limit ? brief : arena_printf(arena, "%.17g", limit);
+}
+
 const char *security_resource_type_word(int type)
 {
     static const char *const words[ACL_RESOURCE_TYPES] = {

@@ -7,6 +7,8 @@
 
 #include "console/core/snapshot/security.h"
 
+enum { SECURITY_LINE_BYTES = 1024 }; /* For a command that has such names. */
+
 struct quota_entity_info {
     const char *word;     /* In commands. */
     const char *type;     /* In requests (KIP-546). */
@@ -25,6 +27,8 @@ const char *security_resource_type_word(int type);
 const char *security_permission_word(int type);
 /* Formats a resource pattern, as in "topic:orders", "group:billing-*" or "cluster". */
 const char *security_resource_word(struct arena *arena, const struct acl *acl);
+/* Returns the value of a quota's entry, from which strtod() restores the exact limit. */
+const char *security_quota_value(struct arena *arena, double limit);
 /* Sets the part of e->entity that has this type in requests. A NULL name is the default. */
 void security_set_entity(struct arena *arena, struct security_entry *e, const char *type,
                          const char *name);

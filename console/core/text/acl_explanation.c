@@ -1,6 +1,6 @@
 #include "console/core/text/acl_explanation.h"
 
-#include "console/core/text/security_syntax.h"
+#include "console/core/snapshot/security_names.h"
 
 static struct acl_decision decide_for_member(const struct acl_index *index,
                                              const struct acl *request,

@@ -1,7 +1,7 @@
 /* Turns the arguments of a list or describe command into the view to print or open. */
 #pragma once
 
-#include "console/core/text/security_syntax.h"
+#include "console/core/snapshot/security_names.h"
 #include "console/core/views/view.h"
 
 struct command;

@@ -8,7 +8,7 @@
 #include "common/wire/reflection.h"
 #include "common/wire/stored_rows.h"
 #include "console/base/time_format.h"
-#include "console/core/text/security_syntax.h"
+#include "console/core/snapshot/security_names.h"
 
 enum { MAX_CATALOG_BYTES = 512 << 20 };
 
@@ -29,7 +29,8 @@ static void collect_security(struct catalog *c, const struct describe_backup_res
         CATALOG_ADD(c, c->entries, e);
     }
     FOR_EACH_ITEM(from, page->quotas) {
-        struct security_entry e = {SECURITY_QUOTA, .value = quota_value(c->arena, from->value),
+        struct security_entry e = {SECURITY_QUOTA,
+                                   .value = security_quota_value(c->arena, from->value),
                                    .quota = wire_str_dup(c->arena, from->key)};
         FOR_EACH_ITEM(part, from->entity) {
             security_set_entity(c->arena, &e, wire_str_dup(c->arena, part->entity_type),

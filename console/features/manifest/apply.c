@@ -18,8 +18,8 @@
 #include "console/core/engine/replica_loss.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/snapshot/freshness.h"
-#include "console/core/text/security_syntax.h"
 #include "console/features/manifest/commands.h"
+#include "console/features/security/security.h"
 
 enum { TOPICS_PER_QUERY = 500, TIMEOUT_PER_OBJECT_MS = 30, MAX_EXTRA_TIMEOUT_MS = 60000 };
 

@@ -4,8 +4,8 @@
 
 #include "common/wire/stored_rows.h"
 #include "console/base/json_strings.h"
-#include "console/core/text/security_syntax.h"
 #include "console/features/manifest/manifest.h"
+#include "console/features/security/security.h"
 
 static void set_text(json_t *object, const char *key, const char *text)
 {

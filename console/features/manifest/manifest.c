@@ -4,8 +4,8 @@
 #include <fnmatch.h>
 
 #include "console/core/engine/action_ops.h"
-#include "console/core/text/security_syntax.h"
 #include "console/features/manifest/yaml_reader.h"
+#include "console/features/security/security.h"
 
 enum { MAX_MEMORY_BYTES = 256 << 20 };
 
@@ -100,14 +100,14 @@ static void read_topic(struct yaml_reader *r, const yaml_node_t *node, struct ma
 }
 
 /* Parses the values of an ACL or a quota as the arguments of a command, whose syntax they share. */
-static struct security_list parse_words(struct yaml_reader *r, int line, const char *const words[],
-                                        int count)
+static struct security_list parse_words(struct yaml_reader *r, int line, enum security_kind kind,
+                                        const char *const words[], int count)
 {
-    char joined[SECURITY_LINE_BYTES];
     struct security_command c;
     struct err_text why;
-    if (security_join(words, count, joined, &why) &&
-        security_parse_command(r->arena, joined, &c, &why)) {
+    /* Unlike `acl create`, a filter accepts the ineffective ACLs that an export may contain. */
+    enum security_verb verb = kind == SECURITY_ACL ? SECURITY_DELETE : SECURITY_SET;
+    if (security_parse_arguments(r->arena, kind, verb, words, count, &c, &why)) {
         return c.entries;
     }
     yaml_reader_fail(r, line, "%s", why.text);
@@ -139,14 +139,13 @@ static void read_acl(struct yaml_reader *r, const yaml_node_t *node, struct byte
         yaml_reader_fail(r, permission.line, "permission: expected allow or deny");
     }
     const char *operations = yaml_reader_join(r, list);
-    /* Unlike `acl create`, a filter accepts the ineffective ACLs that an export may contain. The
-     * resource is first parsed alone, so that an error has the right line. */
-    const char *words[] = {"acl", "delete", "*", yaml_reader_text(r, resource, ""), operations};
-    struct security_list acls = parse_words(r, resource.line, words, 4);
+    /* The resource is first parsed alone, so that an error has the right line. */
+    const char *words[] = {"*", yaml_reader_text(r, resource, ""), operations};
+    struct security_list acls = parse_words(r, resource.line, SECURITY_ACL, words, 2);
     if (acls.count > 0 && acls.items[0].acl.resource_name == NULL) {
         yaml_reader_fail(r, resource.line, "expected a resource, such as topic:orders or cluster");
     }
-    acls = parse_words(r, list.line, words, operations[0] == '\0' ? 4 : 5);
+    acls = parse_words(r, list.line, SECURITY_ACL, words, operations[0] == '\0' ? 2 : 3);
     for (int i = 0; !r->failed && i < acls.count; i++) {
         struct security_entry e = acls.items[i];
         e.value = SECURITY_ACL_VALUE;
@@ -182,8 +181,8 @@ static void read_quotas(struct yaml_reader *r, const yaml_node_t *node, struct b
     yaml_reader_mapping(r, yaml_reader_require(r, &m, "limits").value, NULL, &limits);
     FOR_EACH(l, limits.members, limits.count) {
         const char *limit = arena_printf(r->arena, "%s=%s", l->key, yaml_reader_text(r, *l, ""));
-        const char *words[] = {"quota", "alter", per_ip ? "ip=*" : "user=*", limit};
-        struct security_list parsed = parse_words(r, l->line, words, 4);
+        const char *words[] = {per_ip ? "ip=*" : "user=*", limit};
+        struct security_list parsed = parse_words(r, l->line, SECURITY_QUOTA, words, 2);
         if (parsed.count > 0) {
             e.quota = parsed.items[0].quota;
             e.value = parsed.items[0].value;
@@ -201,9 +200,9 @@ static void read_policy(struct yaml_reader *r, const yaml_node_t *node, struct b
     yaml_reader_mapping(r, yaml_reader_require(r, &m, "rules").value, NULL, &rules);
     FOR_EACH(rule, rules.members, rules.count) {
         const char *words[] = {
-            "policy", "alter", prefix[0] == '\0' ? "*" : prefix,
+            prefix[0] == '\0' ? "*" : prefix,
             arena_printf(r->arena, "%s=%s", rule->key, yaml_reader_join(r, *rule))};
-        struct security_list parsed = parse_words(r, rule->line, words, 4);
+        struct security_list parsed = parse_words(r, rule->line, SECURITY_POLICY, words, 2);
         if (parsed.count > 0) {
             add_entry(r, entries, (struct manifest_entry){parsed.items[0], rule->line});
         }

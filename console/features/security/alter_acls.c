@@ -233,6 +233,6 @@ const struct security_planner alter_acls_planner = {
     .review = review_acls,
 };
 
-ALTER_SECURITY_COMMAND(acl_allow, alter_acls_planner, "create");
-ALTER_SECURITY_COMMAND(acl_deny, alter_acls_planner, "deny");
-ALTER_SECURITY_COMMAND(acl_delete, alter_acls_planner, "delete");
+ALTER_SECURITY_COMMAND(acl_allow, alter_acls_planner, SECURITY_SET);
+ALTER_SECURITY_COMMAND(acl_deny, alter_acls_planner, SECURITY_DENY);
+ALTER_SECURITY_COMMAND(acl_delete, alter_acls_planner, SECURITY_DELETE);

@@ -3,6 +3,7 @@
 #include "console/features/security/facts.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/policy_preview.h"
+#include "console/features/security/policy_syntax.h"
 #include "console/features/security/security_internal.h"
 
 static void add_title(struct action_plan *plan, enum security_verb verb,
@@ -41,38 +42,30 @@ static void review_policies(struct action_plan *plan, const struct model *m)
 static void query_policies(struct action_query *q, const struct action_spec *spec,
                            const struct model *m)
 {
-    struct security_command c = {0};
-    if (spec->undo) {
-        ITEMS_RESERVE(&q->arena, c.entries, spec->entry->row_count);
-        FOR_EACH(row, spec->entry->rows, spec->entry->row_count) {
-            if (security_parse_name(&q->arena, row->topic, &c.entries.items[c.entries.count])) {
-                c.entries.items[c.entries.count++].value = row->from_text;
-            }
+    struct security_list rules = ((const struct security_spec *)spec->data)->command.entries;
+    for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
+        struct security_entry rule;
+        if (security_parse_name(&q->arena, spec->entry->rows[i].topic, &rule)) {
+            rule.value = spec->entry->rows[i].from_text;
+            *PUSH_ITEM(&q->arena, rules) = rule;
         }
-    } else {
-        security_parse_command(&q->arena, ((struct security_spec *)spec->data)->command, &c,
-                               &q->error);
     }
     q->data = arena_alloc(&q->arena, sizeof(struct policy_preview));
-    policy_preview_query(q, m, c.entries, q->data);
+    policy_preview_query(q, m, rules, q->data);
 }
 
 static bool plan_policies(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, struct err_text *text)
+                          const struct model *m, UNUSED struct err_text *text)
 {
     const struct policy_preview *preview = spec->queried;
-    struct security_command c;
-    if (!alter_security_begin(plan, spec, &c, text)) {
-        return false;
-    }
-    bool has_entries = alter_security_has_entries(plan, spec, m);
+    bool has_entries = alter_security_begin(plan, spec, m);
     if (has_entries && !preview->is_requested) {
         PLAN_WAIT(plan, "Waiting for the list of %ss.", security_kinds[SECURITY_POLICY].noun);
     } else if (has_entries && preview->error != NULL) {
         text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(preview->error));
         return true;
     } else if (has_entries) {
-        alter_security_add_rows(plan, spec, &c, m);
+        alter_security_add_rows(plan, spec, m);
     }
     policy_preview_show(plan, preview);
     return true;
@@ -94,5 +87,5 @@ const struct security_planner alter_policies_planner = {
     .review = review_policies,
 };
 
-ALTER_SECURITY_COMMAND(policy_set, alter_policies_planner, "alter");
-ALTER_SECURITY_COMMAND(policy_delete, alter_policies_planner, "delete");
+ALTER_SECURITY_COMMAND(policy_set, alter_policies_planner, SECURITY_SET);
+ALTER_SECURITY_COMMAND(policy_delete, alter_policies_planner, SECURITY_DELETE);

@@ -1,6 +1,7 @@
 /* Sets and deletes the client quotas of one entity (KIP-546). */
 #include "console/core/engine/kafka_command.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/quota_syntax.h"
 #include "console/features/security/security_internal.h"
 #include "console/features/settings/settings.h"
 
@@ -88,5 +89,5 @@ const struct security_planner alter_quotas_planner = {
     .review = review_quotas,
 };
 
-ALTER_SECURITY_COMMAND(quota_set, alter_quotas_planner, "alter");
-ALTER_SECURITY_COMMAND(quota_delete, alter_quotas_planner, "delete");
+ALTER_SECURITY_COMMAND(quota_set, alter_quotas_planner, SECURITY_SET);
+ALTER_SECURITY_COMMAND(quota_delete, alter_quotas_planner, SECURITY_DELETE);

@@ -21,19 +21,14 @@ struct security_spec *alter_security_select(struct action_spec *spec,
 }
 
 enum err alter_security_parse(struct action_spec *spec, const struct security_planner *planner,
-                              const char *verb, struct err_text *text)
+                              enum security_verb verb, struct err_text *text)
 {
     struct security_spec *s = alter_security_select(spec, planner);
-    enum security_kind kind = planner->kind;
-    struct security_command c = {0};
-    const char **words = arena_array(&spec->arena, (size_t)spec->arg_count + 2, sizeof *words);
-    words[0] = security_kinds[kind].command;
-    words[1] = verb;
-    memcpy(words + 2, spec->args, (size_t)spec->arg_count * sizeof *spec->args);
-    bool valid = security_join(words, spec->arg_count + 2, s->command, text) &&
-                 security_parse_command(&spec->arena, s->command, &c, text);
-    spec->needs_password = kind == SECURITY_USER && c.verb != SECURITY_DELETE;
-    return valid ? ERR_NONE : ERR_INVALID;
+    spec->needs_password = planner->kind == SECURITY_USER && verb != SECURITY_DELETE;
+    return security_parse_arguments(&spec->arena, planner->kind, verb, spec->args, spec->arg_count,
+                                    &s->command, text)
+               ? ERR_NONE
+               : ERR_INVALID;
 }
 
 struct action_row *alter_security_add_row(struct action_plan *plan, const struct model *m,
@@ -73,14 +68,17 @@ static bool add_undo_rows(struct action_plan *plan, const struct action_spec *sp
     return true;
 }
 
-static bool add_command_rows(struct action_plan *plan, struct security_command *c,
+static bool add_command_rows(struct action_plan *plan, const struct security_command *c,
                              const struct model *m, struct err_text *text)
 {
     struct security_list now = m->security.entries[c->kind];
     action_resource_begin(plan, c->verb == SECURITY_SET ? c->entries.count : now.count);
     if (c->verb == SECURITY_SET) {
-        security_sort(&c->entries);
-        FOR_EACH(e, c->entries.items, c->entries.count) {
+        struct security_list sorted = c->entries;
+        sorted.items =
+            arena_dup(&plan->arena, sorted.items, (size_t)sorted.count * sizeof *sorted.items);
+        security_sort(&sorted);
+        FOR_EACH_ITEM(e, sorted) {
             if (alter_security_add_row(plan, m, e, e->value)->from_text != NULL &&
                 c->kind == SECURITY_USER) {
                 err_set(text, "%.300s already exists; use `user alter` to change it", e->name);
@@ -109,11 +107,8 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
     }
     /* A mistyped revocation must not look like a success. */
     if (plan->row_count == 0) {
-        static const char *const listings[SECURITY_KINDS] = {[SECURITY_USER] = "`user list`",
-                                                             [SECURITY_ACL] = "`acl list`",
-                                                             [SECURITY_QUOTA] = "`quota list`",
-                                                             [SECURITY_POLICY] = "`policy list`"};
-        err_set(text, "no %s matches; see %s", security_kinds[c->kind].noun, listings[c->kind]);
+        err_set(text, "no %s matches; see `%s list`", security_kinds[c->kind].noun,
+                security_kinds[c->kind].command);
     }
     return plan->row_count > 0;
 }
@@ -125,30 +120,24 @@ void alter_security_warn(struct action_plan *plan, const char *sentence)
     }
 }
 
-bool alter_security_begin(struct action_plan *plan, const struct action_spec *spec,
-                          struct security_command *c, struct err_text *text)
+static void add_title(struct action_plan *plan, const struct security_spec *s)
 {
-    const struct security_spec *s = spec->data;
-    *c = (struct security_command){0};
-    if (spec->undo) {
-        text_add(plan->title, "%s", TEXT_SAFE(spec->entry->title));
-        return true;
-    }
-    if (!security_parse_command(&plan->arena, s->command, c, text)) {
-        return false;
-    }
+    const struct security_command *c = &s->command;
     const struct security_entry *e = &c->entries.items[0];
     s->planner->title(plan, c->verb, e);
     if (c->verb == SECURITY_SET) { /* The list of users has a row for each principal. */
-        plan->created =
-            arena_strdup(&plan->arena, c->kind == SECURITY_USER ? e->principal : e->name);
+        plan->created = c->kind == SECURITY_USER ? e->principal : e->name;
     }
-    return true;
 }
 
-bool alter_security_has_entries(struct action_plan *plan, const struct action_spec *spec,
-                                const struct model *m)
+bool alter_security_begin(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m)
 {
+    if (spec->undo) {
+        text_add(plan->title, "%s", TEXT_SAFE(spec->entry->title));
+    } else {
+        add_title(plan, spec->data);
+    }
     char why[TEXT_MAX];
     const struct security_kind_info *info = &security_kinds[alter_security_kind(spec)];
     if (security_unavailable(m, alter_security_kind(spec), why) != NULL) {
@@ -162,12 +151,13 @@ bool alter_security_has_entries(struct action_plan *plan, const struct action_sp
 }
 
 void alter_security_add_rows(struct action_plan *plan, const struct action_spec *spec,
-                             struct security_command *c, const struct model *m)
+                             const struct model *m)
 {
-    const struct security_planner *planner = ((const struct security_spec *)spec->data)->planner;
+    const struct security_spec *s = spec->data;
+    const struct security_planner *planner = s->planner;
     struct err_text error;
     if (!(spec->undo ? add_undo_rows(plan, spec, m, &error)
-                     : add_command_rows(plan, c, m, &error))) {
+                     : add_command_rows(plan, &s->command, m, &error))) {
         plan->row_count = plan->change_count = 0;
         text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(error.text));
     } else if (plan->change_count == 0) {
@@ -180,14 +170,12 @@ void alter_security_add_rows(struct action_plan *plan, const struct action_spec 
 }
 
 bool alter_security_plan(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, struct err_text *text)
+                         const struct model *m, UNUSED struct err_text *text)
 {
-    struct security_command c;
-    bool is_valid = alter_security_begin(plan, spec, &c, text);
-    if (is_valid && alter_security_has_entries(plan, spec, m)) {
-        alter_security_add_rows(plan, spec, &c, m);
+    if (alter_security_begin(plan, spec, m)) {
+        alter_security_add_rows(plan, spec, m);
     }
-    return is_valid;
+    return true;
 }
 
 bool alter_security_format_skipped(const struct action_row *row, char out[TEXT_MAX])

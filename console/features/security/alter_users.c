@@ -94,6 +94,6 @@ const struct security_planner alter_users_planner = {
     .review = review_users,
 };
 
-ALTER_SECURITY_COMMAND(user_create, alter_users_planner, "create");
-ALTER_SECURITY_COMMAND(user_set_password, alter_users_planner, "alter");
-ALTER_SECURITY_COMMAND(user_delete, alter_users_planner, "delete");
+ALTER_SECURITY_COMMAND(user_create, alter_users_planner, SECURITY_SET);
+ALTER_SECURITY_COMMAND(user_set_password, alter_users_planner, SECURITY_PASSWORD);
+ALTER_SECURITY_COMMAND(user_delete, alter_users_planner, SECURITY_DELETE);

@@ -3,13 +3,14 @@
 #include "console/core/snapshot/security.h"
 #include "console/core/text/command.h"
 #include "console/core/text/command_completion.h"
-#include "console/core/text/security_syntax.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/features/security/commands.h"
 #include "console/features/security/facts.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/policy_syntax.h"
 #include "console/features/security/screens.h"
+#include "console/features/security/security_syntax.h"
 
 static const struct command commands[] = {
     {"cluster describe --certificates", "",

@@ -4,8 +4,9 @@
 #include "console/client/admin/private_apis.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/fields.h"
-#include "console/core/text/security_syntax.h"
 #include "console/features/security/facts.h"
+#include "console/features/security/policy_syntax.h"
+#include "console/features/security/security_syntax.h"
 
 enum { RULES_PER_PREVIEW = 500, LINE_END_BYTES = 32 };
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "console/core/text/acl_explanation.h"
-#include "console/core/text/security_syntax.h"
 #include "console/core/views/view.h"
+#include "console/features/security/security_syntax.h"
 
 extern const struct view_ops view_users, view_acls, view_limits, view_expiry;
 extern const struct object_kind object_user, object_token, object_acl, object_quota, object_policy;
@@ -18,7 +18,3 @@ extern const struct view_extension security_in_all_views;
 
 /* Returns 3 if the list could not be read, 1 if the explained request is denied, and else 0. */
 int security_exit_status(const struct view *v);
-/* Validates a listing or explain command and joins it into `line`, for view_target.command. Returns
- * false and sets `text` if it is invalid. */
-bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
-                           struct err_text *text);

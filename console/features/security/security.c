@@ -8,6 +8,8 @@
 #include "console/core/views/pane.h"
 #include "console/core/views/short_names.h"
 #include "console/features/security/facts.h"
+#include "console/features/security/policy_syntax.h"
+#include "console/features/security/quota_syntax.h"
 #include "console/features/security/screens.h"
 
 /* Returns the explanation that a loaded view shows, or NULL if it is a list. */
@@ -23,15 +25,6 @@ int security_exit_status(const struct view *v)
         return 3;
     }
     return explanation != NULL && !explanation->allowed;
-}
-
-bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
-                           struct err_text *text)
-{
-    LOCAL_ARENA(arena);
-    struct security_command c;
-    return security_join(words, count, line, text) &&
-           security_parse_command(&arena, line, &c, text);
 }
 
 /* Returns the entries of a row in the users view. If there are none, fills in the cell. */

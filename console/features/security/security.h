@@ -5,3 +5,4 @@
 #include "console/features/security/alter_security.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/policy_preview.h"
+#include "console/features/security/security_syntax.h"

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "console/core/engine/action_ops.h"
-#include "console/core/text/security_syntax.h"
 #include "console/features/security/alter_security.h"
+#include "console/features/security/security_syntax.h"
 
 /* What differs between the plans for the kinds of entry. */
 struct security_planner {
@@ -18,7 +18,7 @@ struct security_planner {
 
 struct security_spec {
     const struct security_planner *planner;
-    char command[SECURITY_LINE_BYTES]; /* In the syntax of security_syntax.h; empty for an undo. */
+    struct security_command command; /* Has no entries for an undo. */
 };
 
 extern const struct security_planner alter_users_planner;
@@ -39,9 +39,9 @@ static inline const struct security_entry *alter_security_entry(const struct act
 /* Makes `spec` one of this kind, and returns its data. */
 struct security_spec *alter_security_select(struct action_spec *spec,
                                             const struct security_planner *planner);
-/* Reads the arguments of the command with this verb of security_syntax.c, and sets the kind. */
+/* Reads the arguments of the command with this verb, and sets the kind. */
 enum err alter_security_parse(struct action_spec *spec, const struct security_planner *planner,
-                              const char *verb, struct err_text *text);
+                              enum security_verb verb, struct err_text *text);
 /* Defines action_SYMBOL, the table of such a command. */
 #define ALTER_SECURITY_COMMAND(symbol, planner, verb)                                              \
     static enum err parse_##symbol(struct action_spec *spec, struct err_text *text)                \
@@ -54,16 +54,12 @@ enum err alter_security_parse(struct action_spec *spec, const struct security_pl
 bool alter_security_format_skipped(const struct action_row *row, char out[TEXT_MAX]);
 /* Adds a sentence to the notice, unless it is there already. */
 void alter_security_warn(struct action_plan *plan, const char *sentence);
-/* Returns false, and sets the notice, if the snapshot lacks the entries of the spec's kind. */
-bool alter_security_has_entries(struct action_plan *plan, const struct action_spec *spec,
-                                const struct model *m);
-/* Adds the title, and parses the spec's command into `c`, which stays empty for an undo. Returns
- * false, with an error in `text`, if the command is invalid. */
+/* Adds the title. Returns false, and sets the notice, if the snapshot lacks the kind's entries. */
 bool alter_security_begin(struct action_plan *plan, const struct action_spec *spec,
-                          struct security_command *c, struct err_text *text);
-/* Adds the rows of `c` or of the undo, and states the verdict. */
+                          const struct model *m);
+/* Adds the rows of the command or of the undo, and states the verdict. */
 void alter_security_add_rows(struct action_plan *plan, const struct action_spec *spec,
-                             struct security_command *c, const struct model *m);
+                             const struct model *m);
 
 /* Operations of struct action_ops. */
 bool alter_security_is_fresh(const struct action_spec *spec, const struct model *m,

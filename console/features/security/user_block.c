@@ -6,10 +6,10 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/term/column.h"
-#include "console/core/text/security_syntax.h"
 #include "console/features/security/blocked_user_fields.h"
 #include "console/features/security/commands.h"
 #include "console/features/security/kinds.h"
+#include "console/features/security/security_syntax.h"
 
 enum { CONFIRMATION_TIMEOUT_MS = 5000 };
 
