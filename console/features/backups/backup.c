@@ -24,6 +24,8 @@
 #include "console/features/settings/settings.h"
 
 struct backup_spec {
+    struct word_list words; /* Of a restore: the patterns, and then the configs. */
+    const char *pattern;    /* Of a take-over. */
     struct restore_options options;
     struct catalog catalog;
     struct config_list configs;
@@ -38,6 +40,7 @@ static const char *parse_on_gap(void *member, const char *value)
 }
 
 static const struct parameter restore_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct backup_spec, words)},
     {OPTION_SOURCE, STORED_IN(struct backup_spec, options.key_prefix)},
     {OPTION_SOURCE_CLUSTER, STORED_IN(struct backup_spec, options.cluster_id)},
     {OPTION_VERIFY, STORED_IN(struct backup_spec, options.verifies)},
@@ -61,24 +64,26 @@ static const struct parameter restore_parameters[] = {
     {.name = nullptr},
 };
 
+static const struct parameter take_over_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct backup_spec, pattern)},
+    {.name = nullptr},
+};
+
 static const struct restore_options *options_of(const struct action_spec *spec)
 {
     return &((const struct backup_spec *)spec->data)->options;
 }
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err parse_restore(struct action_spec *spec, struct err_text *text)
 {
     struct backup_spec *s = spec->data;
-    const char **patterns = arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *patterns);
-    int n = 0;
-    for (; n < spec->arg_count &&
-           (n == 0 || spec->ops != &action_backup_restore || strchr(spec->args[n], '=') == NULL);
-         n++) {
-        patterns[n] = arena_strdup(&spec->arena, spec->args[n]);
+    int count = 1;
+    while (count < s->words.count && strchr(s->words.items[count], '=') == NULL) {
+        count++;
     }
-    s->catalog = (struct catalog){.patterns = patterns, n};
-    return config_list_parse(&s->configs, &spec->arena, spec->args + n, spec->arg_count - n, false,
-                             text);
+    s->catalog = (struct catalog){.patterns = s->words.items, count};
+    return config_list_parse(&s->configs, &spec->arena, s->words.items + count,
+                             s->words.count - count, false, text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -478,7 +483,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 static bool plan_take_over(struct action_plan *plan, const struct action_spec *spec,
                            const struct model *m, struct err_text *text)
 {
-    const char *pattern = ((const struct backup_spec *)spec->data)->catalog.patterns[0];
+    const char *pattern = ((const struct backup_spec *)spec->data)->pattern;
     bool found = false;
     text_add(plan->title, "Take over %s", TEXT_SAFE(pattern));
     if (!begin_plan(plan, spec, m, backup_restores(m)->count)) {
@@ -506,7 +511,7 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
 }
 
 #define FOLLOWED                                                                                   \
-    .data_size = sizeof(struct backup_spec), .parse = parse, .reads.poll_scope = poll_scope,       \
+    .data_size = sizeof(struct backup_spec), .reads.poll_scope = poll_scope,                       \
     .reads.is_fresh = is_fresh, .preview.row = format_row, .send = send_steps, .verify = verify,   \
     .outcome.done = done, .outcome.unknown = "The command can be repeated safely."
 
@@ -514,6 +519,7 @@ const struct action_ops action_backup_restore = {
     FOLLOWED,
     .name = "backup-restore",
     .parameters = restore_parameters,
+    .parse = parse_restore,
     .reads.needs.parts = 1u << MODEL_LOG_DIRS,
     .reads.query = query_catalog,
     .reads.store = true,
@@ -526,6 +532,7 @@ const struct action_ops action_backup_restore = {
 const struct action_ops action_backup_take_over = {
     FOLLOWED,
     .name = "backup-take-over",
+    .parameters = take_over_parameters,
     .plan = plan_take_over,
     .advance = follow,
     .outcome.api = "TakeOverTopic",

@@ -12,26 +12,35 @@ static const struct config_subject loggers = {
     .unknown_name = "unknown logger; see `broker describe --loggers`",
 };
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+struct level_change {
+    struct config_spec config;
+    struct word_list levels; /* [LOGGER=]LEVEL */
+};
+
+/* Returns the level of such a word in capitals, or NULL if it is unknown. */
+static const char *level_of(const char *word)
 {
-    struct config_spec *c = spec->data;
-    struct config_list *list = &c->changes;
-    c->subject = &loggers;
-    list->items = arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *list->items);
-    for (int i = 0; i < spec->arg_count; i++) {
-        char *level = arena_strdup(&spec->arena, spec->args[i]);
-        const char *logger = strchr(level, '=') == NULL ? "root" : strsep(&level, "=");
-        for (char *at = level; *at != '\0'; at++) {
-            *at = (char)toupper((unsigned char)*at);
-        }
-        if (!command_list_contains("FATAL ERROR WARN INFO DEBUG TRACE", level)) {
-            return ERR_FAIL(
-                text, ERR_INVALID,
-                "%.300s: expected [LOGGER=]LEVEL, with FATAL, ERROR, WARN, INFO, DEBUG or TRACE",
-                spec->args[i]);
-        }
-        list->items[list->count++] = (struct config_change){logger, level};
-    }
+    static const char *const levels[] = {"FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE"};
+    const char *equals = strchr(word, '=');
+    int at = FIND_INDEX(i, ARRAY_LENGTH(levels),
+                        strcasecmp(levels[i], equals != NULL ? equals + 1 : word) == 0);
+    return at >= 0 ? levels[at] : NULL;
+}
+
+static const char *check_level(UNUSED void *member, const char *word)
+{
+    return level_of(word) != NULL ? NULL
+                                  : "[LOGGER=]LEVEL, with FATAL, ERROR, WARN, INFO, DEBUG or TRACE";
+}
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct level_change, levels), .parse = check_level},
+    {.name = nullptr},
+};
+
+static enum err set_subject(struct action_spec *spec, UNUSED struct err_text *text)
+{
+    ((struct config_spec *)spec->data)->subject = &loggers;
     return ERR_NONE;
 }
 
@@ -54,13 +63,14 @@ static const char *effective_level(const struct model_settings *s, const char *l
 static bool plan_levels(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, struct err_text *text)
 {
-    const struct config_spec *c = spec->data;
+    const struct level_change *c = spec->data;
     const struct model_settings *s = alter_configs_find_settings(spec, NULL, m);
-    struct config_list levels;
-    ITEMS_NEW(&plan->arena, levels, c->changes.count);
-    for (int i = 0; i < levels.count; i++) {
-        levels.items[i] = (struct config_change){c->changes.items[i].key,
-                                                 effective_level(s, c->changes.items[i].value)};
+    struct config_list levels = {0};
+    FOR_EACH_ITEM(word, c->levels) {
+        char *level = arena_strdup(&plan->arena, *word);
+        const char *logger = strchr(level, '=') == NULL ? "root" : strsep(&level, "=");
+        *PUSH_ITEM(&plan->arena, levels) =
+            (struct config_change){logger, effective_level(s, level_of(*word))};
     }
     bool exists = alter_configs_plan_changes(plan, spec, &levels, m, text);
     if (plan->possible) {
@@ -69,19 +79,14 @@ static bool plan_levels(struct action_plan *plan, const struct action_spec *spec
     return exists;
 }
 
-static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
-{
-    ((struct config_spec *)spec->data)->subject = &loggers;
-    return ERR_NONE;
-}
-
 const struct action_ops action_log_levels = {
     .name = "log-levels",
-    .data_size = sizeof(struct config_spec),
+    .data_size = sizeof(struct level_change),
     .arguments = {action_spec_set_broker},
-    .parse = parse,
+    .parameters = parameters,
+    .parse = set_subject,
     .reads.poll_scope = poll_scope,
     .plan = plan_levels,
-    .replay.undo = undo,
+    .replay.undo = set_subject,
     ALTER_CONFIGS_OPS,
 };

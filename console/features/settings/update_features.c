@@ -9,37 +9,37 @@
 #include "console/core/engine/undo.h"
 #include "console/features/settings/kinds.h"
 
-struct requested_level {
-    const char *name;
-    int32_t level;
-};
-
 struct feature_update {
     bool upgrades;
-    struct requested_level *items; /* For an undo, one for each row of the change entry. */
-    int count;
+    struct word_list levels; /* FEATURE=LEVEL. An undo has none. */
+};
+
+static const char *check_level(UNUSED void *member, const char *word)
+{
+    const char *equals = strchr(word, '=');
+    bool is_valid =
+        equals != NULL && equals != word &&
+        action_parse_number(equals + 1, "", 0, INT16_MAX, &(int32_t){0}, NULL) == ERR_NONE;
+    return is_valid ? NULL : "FEATURE=LEVEL, such as group.version=1";
+}
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct feature_update, levels), .parse = check_level},
+    {.name = nullptr},
 };
 
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    bool upgrades = spec->ops == &action_upgrade_feature;
-    struct feature_update *u = action_spec_set_kind(spec, &action_update_features);
-    *u = (struct feature_update){
-        upgrades, arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *u->items),
-        spec->arg_count};
-    for (int i = 0; i < spec->arg_count; i++) {
-        char *level = arena_strdup(&spec->arena, spec->args[i]);
-        u->items[i].name = strsep(&level, "=");
-        if (level == NULL || spec->args[i][0] == '=' ||
-            action_parse_number(level, "", 0, INT16_MAX, &u->items[i].level, text) != ERR_NONE) {
-            err_set(text, "%.300s: expected FEATURE=LEVEL, such as group.version=1", spec->args[i]);
-            return ERR_INVALID;
-        }
-        for (int k = 0; k < i; k++) {
-            if (strcmp(u->items[k].name, u->items[i].name) == 0) {
-                err_set(text, "feature %.300s is given twice", u->items[i].name);
-                return ERR_INVALID;
-            }
+    struct feature_update *u = spec->data;
+    u->upgrades = spec->ops == &action_upgrade_feature;
+    spec->ops = &action_update_features;
+    FOR_EACH_ITEM(word, u->levels) {
+        size_t size = strcspn(*word, "=");
+        bool is_repeated = ARRAY_ANY(earlier, u->levels.items, word - u->levels.items,
+                                     strncmp(*earlier, *word, size + 1) == 0);
+        if (is_repeated) {
+            return ERR_FAIL(text, ERR_INVALID, "feature %.*s is given twice", (int)MIN(size, 300),
+                            *word);
         }
     }
     return ERR_NONE;
@@ -52,14 +52,9 @@ static int32_t level_of(const char *text)
 
 static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    struct feature_update *u = spec->data;
-    u->count = spec->entry->row_count;
-    u->items = arena_array(&spec->arena, (size_t)u->count + 1, sizeof *u->items);
-    for (int i = 0; i < u->count; i++) {
-        const struct action_row *row = &spec->entry->rows[i];
-        u->items[i] = (struct requested_level){row->topic, level_of(row->from_text)};
-        u->upgrades = u->upgrades || level_of(row->from_text) > level_of(row->to_text);
-    }
+    ((struct feature_update *)spec->data)->upgrades =
+        ARRAY_ANY(row, spec->entry->rows, spec->entry->row_count,
+                  level_of(row->from_text) > level_of(row->to_text));
     return ERR_NONE;
 }
 
@@ -77,26 +72,26 @@ static int32_t current_level(const struct model *m, const char *name)
 
 /* Adds a row, and explains in the plan's notice if the level cannot be set. */
 static void add_feature(struct action_plan *plan, const struct model *m, bool upgrades,
-                        const struct requested_level *to)
+                        const char *feature, int32_t wanted)
 {
-    const struct model_feature *f = model_find_feature(m, to->name);
-    int32_t level = current_level(m, to->name);
+    const struct model_feature *f = model_find_feature(m, feature);
+    int32_t level = current_level(m, feature);
     struct action_row *row =
-        action_resource_row(plan, to->name, arena_printf(&plan->arena, "%d", (int)level),
-                            arena_printf(&plan->arena, "%d", (int)to->level));
-    char *name = TEXT_SAFE(to->name);
+        action_resource_row(plan, feature, arena_printf(&plan->arena, "%d", (int)level),
+                            arena_printf(&plan->arena, "%d", (int)wanted));
+    char *name = TEXT_SAFE(feature);
     if (f == NULL) {
         PLAN_NOTE(plan,
                   "Cannot change %s: the brokers do not have this feature; see `barnabas cluster "
                   "describe --features`.",
                   name);
-    } else if (level == to->level) {
+    } else if (level == wanted) {
         row->skip_reason = "unchanged";
         plan->change_count--;
-    } else if (to->level < f->min_level || to->level > f->max_level) {
+    } else if (wanted < f->min_level || wanted > f->max_level) {
         PLAN_NOTE(plan, "Cannot change %s: the brokers support levels %d to %d.", name,
                   (int)f->min_level, (int)f->max_level);
-    } else if ((to->level > level) != upgrades) {
+    } else if ((wanted > level) != upgrades) {
         PLAN_NOTE(plan, "Cannot change %s: its level is %d, so use %s.", name, (int)level,
                   upgrades ? "`cluster alter --downgrade-feature`"
                            : "`cluster alter --upgrade-feature`");
@@ -131,11 +126,16 @@ static bool plan_update(struct action_plan *plan, const struct action_spec *spec
         PLAN_WAIT(plan, "Waiting for the feature levels.");
         return true;
     }
-    action_resource_begin(plan, u->count + 1);
-    for (int i = 0; i < u->count; i++) {
-        if (!spec->undo || undo_restores_text(plan, &spec->entry->rows[i],
-                                              TEXT_NUMBER(current_level(m, u->items[i].name)))) {
-            add_feature(plan, m, u->upgrades, &u->items[i]);
+    action_resource_begin(plan, spec->undo ? spec->entry->row_count + 1 : u->levels.count);
+    FOR_EACH_ITEM(word, u->levels) {
+        char *level = arena_strdup(&plan->arena, *word);
+        const char *feature = strsep(&level, "=");
+        add_feature(plan, m, u->upgrades, feature, level_of(level));
+    }
+    for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
+        const struct action_row *row = &spec->entry->rows[i];
+        if (undo_restores_text(plan, row, TEXT_NUMBER(current_level(m, row->topic)))) {
+            add_feature(plan, m, u->upgrades, row->topic, level_of(row->from_text));
         }
     }
     if (plan->notice[0] == '\0' && plan->change_count == 0) {
@@ -207,5 +207,7 @@ const struct action_ops action_update_features = {
     .replay.undo = undo,
 };
 
-const struct action_ops action_upgrade_feature = {.parse = parse};
-const struct action_ops action_downgrade_feature = {.parse = parse};
+#define COMMAND_OPS                                                                                \
+    .data_size = sizeof(struct feature_update), .parameters = parameters, .parse = parse
+const struct action_ops action_upgrade_feature = {COMMAND_OPS};
+const struct action_ops action_downgrade_feature = {COMMAND_OPS};

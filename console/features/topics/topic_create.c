@@ -17,14 +17,15 @@ struct creation {
     struct resource_change topic; /* It comes first, because the other operations read only it. */
     const char *partitions;       /* These two are NULL for the cluster's default. */
     const char *replicas;
-    struct word_list configs;
+    struct word_list words; /* The counts that are given as arguments, and then all configs. */
 };
 
 static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct creation, words)},
     {"partitions", 'p', "COUNT", "the number of partitions", STORED_IN(struct creation, partitions),
      .at_prompt = true, .position = 930},
     {OPTION_REPLICATION_FACTOR, STORED_IN(struct creation, replicas)},
-    {OPTION_CONFIG, STORED_IN(struct creation, configs)},
+    {OPTION_CONFIG, STORED_IN(struct creation, words)},
     {.name = nullptr},
 };
 
@@ -62,21 +63,17 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct creation *c = spec->data;
     struct resource_change *t = &c->topic;
-    int numbers = count_numbers(spec->args, spec->arg_count);
-    if (!parse_count(numbers > 0 ? spec->args[0] : c->partitions, "a partition count",
+    const char **words = c->words.items;
+    int numbers = count_numbers(words, c->words.count);
+    if (!parse_count(numbers > 0 ? words[0] : c->partitions, "a partition count",
                      ACTION_MAX_PARTITIONS, &t->partitions, text) ||
-        !parse_count(numbers > 1 ? spec->args[1] : c->replicas, "a replication factor", 100,
+        !parse_count(numbers > 1 ? words[1] : c->replicas, "a replication factor", 100,
                      &t->replicas, text)) {
         return ERR_INVALID;
     }
-    struct word_list configs = {};
-    FOR_EACH(word, spec->args + numbers, spec->arg_count - numbers) {
-        *PUSH_ITEM(&spec->arena, configs) = *word;
-    }
-    FOR_EACH_ITEM(word, c->configs) {
-        *PUSH_ITEM(&spec->arena, configs) = *word;
-    }
-    return config_list_parse(&t->configs, &spec->arena, configs.items, configs.count, false, text);
+    t->name = arena_strdup(&spec->arena, spec->topic);
+    return config_list_parse(&t->configs, &spec->arena, words + numbers, c->words.count - numbers,
+                             false, text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -89,12 +86,10 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 static void query_defaults(struct action_query *q, const struct action_spec *spec,
                            UNUSED const struct model *m)
 {
-    struct resource_change topic = *(const struct resource_change *)spec->data;
-    topic.name = spec->topic;
     struct admin admin = action_query_admin(q, NULL, NULL);
     admin.validate_only = true;
     q->is_optional = true; /* The creation itself reports what is wrong. */
-    q->data = admin_create_topics(admin, &topic, 1);
+    q->data = admin_create_topics(admin, spec->data, 1);
 }
 
 /* Adds a count that was given, or else the controller's default, and returns it or 0. */
@@ -170,9 +165,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct resource_change topic = *(const struct resource_change *)a->spec.data;
-    topic.name = a->spec.topic;
-    admin_create_topics(admin_request_admin(r, NULL), &topic, 1);
+    admin_create_topics(admin_request_admin(r, NULL), a->spec.data, 1);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -20,28 +20,33 @@ struct truncation {
         file; /* If it has a path, it names the partitions and their offsets instead. */
 };
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_scope(struct action_spec *spec, const char *word, struct err_text *text)
 {
     struct truncation *to = spec->data;
     *to = (struct truncation){.offset = MODEL_NONE, .time_ms = MODEL_NONE};
-    if (spec->args[0][0] == '@') {
-        return json_file_read(spec->args[0] + 1, JSON_FILE_OFFSETS, &spec->arena, &to->file, text);
-    }
-    if (spec->arg_count > 1 && config_value_number(spec->args[1]) >= 0) {
-        to->offset = config_value_number(spec->args[1]);
-    } else if (spec->arg_count > 1 && strcmp(spec->args[1], "latest") != 0 &&
-               (!time_parse(spec->args[1], spec->now_ms, &to->time_ms) || to->time_ms <= 0)) {
-        err_set(text, "%.300s: expected latest, an offset, or a time such as " TIME_FORMAT_USAGE,
-                spec->args[1]);
-        return ERR_INVALID;
+    return word[0] == '@'
+               ? json_file_read(word + 1, JSON_FILE_OFFSETS, &spec->arena, &to->file, text)
+               : action_spec_set_topic_or_partition(spec, word, text);
+}
+
+static enum err set_position(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    struct truncation *to = spec->data;
+    if (config_value_number(word) >= 0) {
+        to->offset = config_value_number(word);
+    } else if (strcmp(word, "latest") != 0 &&
+               (!time_parse(word, spec->now_ms, &to->time_ms) || to->time_ms <= 0)) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%.300s: expected latest, an offset, or a time such as " TIME_FORMAT_USAGE,
+                        word);
     }
     if (model_known(to->time_ms) && to->time_ms > spec->now_ms + TIME_TOLERANCE_MS) {
         return ERR_FAIL(text, ERR_INVALID,
                         "%.100s is %s in the future; check its date and time zone, or use latest "
                         "to delete all records",
-                        spec->args[1], TEXT_AGE(to->time_ms - spec->now_ms));
+                        word, TEXT_AGE(to->time_ms - spec->now_ms));
     }
-    return action_spec_set_topic_or_partition(spec, spec->args[0], text);
+    return ERR_NONE;
 }
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
@@ -311,7 +316,7 @@ static const char *advise(enum kafka_error code)
 const struct action_ops action_topic_truncate = {
     .name = "topic-truncate",
     .data_size = sizeof(struct truncation),
-    .parse = parse,
+    .arguments = {set_scope, set_position},
     .resolve = resolve,
     .reads.poll_scope = poll_scope,
     .plan = plan_truncation,
