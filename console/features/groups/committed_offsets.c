@@ -20,6 +20,22 @@ void committed_offsets_await_confirmation(struct action_plan *plan, const struct
               TEXT_SAFE(g->group), (int)g->coordinator);
 }
 
+bool committed_offsets_are_known(struct action_plan *plan, const struct model_group *g,
+                                 const char *verb)
+{
+    if (g->offsets_unconfirmed) {
+        committed_offsets_await_confirmation(plan, g);
+    } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
+        PLAN_WAIT(plan, "Waiting for the group's members and offsets.");
+    } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
+        text_add(plan->notice, "Cannot %s: failed to read the group's members or offsets%s%s.",
+                 verb, g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
+    } else {
+        return true;
+    }
+    return false;
+}
+
 bool committed_offsets_sets(const struct action_row *row)
 {
     return (row->after != row->before || row->rewrites) && row->after != MODEL_NONE;
@@ -43,7 +59,7 @@ static struct admin_partitions select_rows(struct admin_request *r,
     FOR_EACH(row, r->plan->rows, r->plan->row_count) {
         if (selects(row)) {
             ADMIN_ADD_PARTITION(&r->arena, partitions, row->topic, row->partition,
-                                .offset = row->after);
+                                .offset = row->after == MODEL_NONE ? -1 : row->after);
         }
     }
     return partitions;
@@ -72,5 +88,38 @@ void committed_offsets_send(struct admin_request *r, const char *group)
                              select_rows(r, committed_offsets_sets), NULL);
     } else {
         send_delete(r, group);
+    }
+}
+
+static bool changes_offset(const struct action_row *row)
+{
+    return committed_offsets_sets(row) || committed_offsets_deletes(row);
+}
+
+static void read_deleted_topics(struct admin_request *r, const struct admin_result *result)
+{
+    if (result->code != KAFKA_NONE) {
+        admin_request_read_rows(r, result);
+        return;
+    }
+    FOR_EACH_ITEM(topic, result->entries) {
+        for (int i = 0; i < r->plan->row_count; i++) {
+            if (changes_offset(&r->plan->rows[i]) &&
+                str_equal(topic->name, r->plan->rows[i].topic)) {
+                admin_request_add_row_result(r, i, action_map_coordinator_error(topic->code),
+                                             topic->message);
+            }
+        }
+    }
+}
+
+void committed_offsets_send_share(struct admin_request *r, const char *group, bool deletes_topics)
+{
+    struct admin_partitions partitions = select_rows(r, changes_offset);
+    if (deletes_topics) {
+        admin_delete_share_offsets(admin_request_admin(r, read_deleted_topics), group, partitions);
+    } else {
+        admin_alter_share_offsets(admin_request_admin(r, admin_request_read_rows), group,
+                                  partitions);
     }
 }

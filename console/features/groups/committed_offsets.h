@@ -1,4 +1,4 @@
-/* The requests that change a group's committed offsets. */
+/* The requests that change a group's committed offsets, or a share group's start offsets. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -14,6 +14,10 @@ int64_t committed_offsets_find(const struct model_group *g, const char *topic, i
 /* Makes the plan wait, because the group's offsets are unconfirmed. A shift by -10 from a replaced
  * coordinator's offset 100 would commit 90, although the group is at 200. */
 void committed_offsets_await_confirmation(struct action_plan *plan, const struct model_group *g);
+/* Returns true if the group's members and offsets have been read and confirmed. Otherwise the plan
+ * waits, or says "Cannot VERB". */
+bool committed_offsets_are_known(struct action_plan *plan, const struct model_group *g,
+                                 const char *verb);
 
 /* These select the rows that set an offset, and those that delete one. */
 bool committed_offsets_sets(const struct action_row *row);
@@ -24,3 +28,7 @@ bool committed_offsets_any(const struct action_plan *plan,
 /* Sends OffsetCommit (KIP-122), OffsetDelete (KIP-496) or both for the rows of r->plan, which are
  * sorted by topic. Replaces r->data. */
 void committed_offsets_send(struct admin_request *r, const char *group);
+/* Does the same for a share group (KIP-932), which is created if necessary. A row without an offset
+ * keeps its share state. `deletes_topics` deletes the state of all partitions of the rows' topics.
+ */
+void committed_offsets_send_share(struct admin_request *r, const char *group, bool deletes_topics);

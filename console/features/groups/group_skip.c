@@ -119,14 +119,7 @@ static bool check_group(struct action_plan *plan, const struct action_spec *spec
                  "Cannot skip: a share group has no committed offset to move, and passes over a "
                  "record by itself at its delivery limit. To keep such records, set the group's "
                  "errors.deadletterqueue.topic.name.");
-    } else if (g->offsets_unconfirmed) {
-        committed_offsets_await_confirmation(plan, g);
-    } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
-        PLAN_WAIT(plan, "Waiting for the group's members and offsets.");
-    } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
-        text_add(plan->notice, "Cannot skip: failed to read the group's members or offsets%s%s.",
-                 g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
-    } else {
+    } else if (committed_offsets_are_known(plan, g, "skip")) {
         const struct skip *skip = spec->data;
         int64_t committed = committed_offsets_find(g, spec->topic, spec->partition);
         if (committed > skip->offset) {

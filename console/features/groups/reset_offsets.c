@@ -25,7 +25,6 @@
 #include "console/core/snapshot/topology.h"
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/kinds.h"
-#include "console/features/groups/share_offsets.h"
 
 /* The data of a plan. */
 struct reset_plan {
@@ -504,19 +503,13 @@ static void validate_targets(const struct planner *pl)
 static void validate(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
-    const struct model_group *g = pl->group;
     const struct reset *reset = pl->spec->data;
     char *notice = plan->notice;
     if ((reset->is_share || pl->spec->undo) && reset->is_share != pl->type->has_share_state) {
         text_add(notice, "Cannot reset: this id %s a %s group.",
                  pl->spec->undo ? "now belongs to" : "already belongs to", pl->type->name);
-    } else if (g->offsets_unconfirmed) {
-        committed_offsets_await_confirmation(plan, g);
-    } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
-        PLAN_WAIT(plan, "Waiting for the group's members and offsets.");
-    } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
-        text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
-                 g->error == NULL ? "" : ": ", TEXT_SAFE(text_or(g->error, "")));
+    } else if (!committed_offsets_are_known(plan, pl->group, "reset")) {
+        return;
     } else if (is_blocked_by_members(pl)) {
         refuse_active_group(pl);
     } else if (plan->row_count == 0 && !pl->spec->undo && reset->target == TO_LIST) {
@@ -750,7 +743,7 @@ static void send_changes(struct admin_request *r, const char *group)
 {
     const struct reset_plan *data = r->plan->data;
     if (data->type->has_share_state) {
-        (data->deletes_topics ? share_offsets_delete : share_offsets_alter)(r, group);
+        committed_offsets_send_share(r, group, data->deletes_topics);
     } else {
         committed_offsets_send(r, group);
     }
