@@ -409,14 +409,12 @@ static void add_warnings(const struct planner *pl, const char *name)
     if (pl->removes_unlisted) {
         PLAN_NOTE(plan, "The broker does not list one of these configs; check its spelling.");
         plan->irreversible = "the broker did not report the old value";
+        text_format(plan->confirm_name, "%s", name);
     }
     if (pl->barnabasd_config != NULL) {
         PLAN_NOTE(plan, "Only barnabasd has %s; Apache Kafka brokers ignore it.",
                   pl->barnabasd_config);
         confirmed_time_review(plan);
-    }
-    if (pl->removes_unlisted) {
-        text_format(plan->confirm_name, "%s", name);
     }
     warn_default_min_isr(pl);
     for (const struct effect *e = plan->effects; e != NULL; e = e->next) {
@@ -618,14 +616,11 @@ static struct resource_rows collect_resource(const struct action *a, int first, 
                                              : spec->broker != MODEL_NO_BROKER
                                                  ? arena_printf(arena, "%d", (int)spec->broker)
                                                  : spec->group};
-    while (r.end < a->plan.row_count && str_equal(name_of(&rows[r.end]), name_of(&rows[first]))) {
-        r.end++;
-    }
-    r.changes.items = arena_array(arena, (size_t)(r.end - first), sizeof *r.changes.items);
-    for (int i = first; i < r.end; i++) {
-        const struct config_row *data = rows[i].data;
-        if (rows[i].skip_reason == NULL) {
-            r.changes.items[r.changes.count++] = data->change;
+    for (; r.end < a->plan.row_count && str_equal(name_of(&rows[r.end]), name_of(&rows[first]));
+         r.end++) {
+        const struct config_row *data = rows[r.end].data;
+        if (rows[r.end].skip_reason == NULL) {
+            *PUSH_ITEM(arena, r.changes) = data->change;
             r.has_secret |= data->is_sensitive && data->change.value != NULL;
         }
     }

@@ -56,14 +56,16 @@ enum err config_list_parse(struct config_list *list, struct arena *arena, const 
     return ERR_NONE;
 }
 
+const char *config_list_value(const struct config_list *list, const char *key)
+{
+    const struct config_change *c =
+        ARRAY_FIND(one, list->items, list->count, str_equal(one->key, key));
+    return c != NULL ? c->value : NULL;
+}
+
 void config_list_warn_min_isr(const struct config_list *list, int replicas, char notice[TEXT_MAX])
 {
-    long min_isr = 0;
-    for (const struct config_change *c = list->items; c < list->items + list->count; c++) {
-        if (c->value != NULL && strcmp(c->key, "min.insync.replicas") == 0) {
-            min_isr = strtol(c->value, NULL, 10);
-        }
-    }
+    long min_isr = strtol(text_or(config_list_value(list, "min.insync.replicas"), ""), NULL, 10);
     if (replicas > 0 && min_isr > 1 && min_isr >= replicas) {
         text_add(notice,
                  "%smin.insync.replicas=%ld %s the replication factor of %d: writes will "
@@ -75,10 +77,7 @@ void config_list_warn_min_isr(const struct config_list *list, int replicas, char
 
 static bool enables_tiering(const struct config_list *list)
 {
-    const struct config_change *change =
-        ARRAY_FIND(c, list->items, list->count,
-                   c->value != NULL && strcmp(c->key, "remote.storage.enable") == 0);
-    return change != NULL && strcasecmp(change->value, "true") == 0;
+    return strcasecmp(text_or(config_list_value(list, "remote.storage.enable"), ""), "true") == 0;
 }
 
 void config_list_poll_scope(const struct config_list *list, struct poll_scope *scope)
@@ -119,7 +118,7 @@ void config_list_add_options(const struct config_list *list, struct bytes *out)
 {
     LOCAL_BYTES(added);
     LOCAL_BYTES(deleted);
-    for (const struct config_change *c = list->items; c < list->items + list->count; c++) {
+    FOR_EACH_ITEM(c, *list) {
         if (c->value == NULL) {
             bytes_printf(&deleted, ",%s", c->key);
         } else {

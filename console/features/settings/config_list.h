@@ -16,6 +16,8 @@ enum err config_list_parse(struct config_list *list, struct arena *arena, const 
 /* Converts the value of a duration or size config, which its name identifies, to a plain number.
  * Returns false and sets `text` if it is malformed. */
 bool config_list_convert_unit(struct config_change *c, struct arena *arena, struct err_text *text);
+/* Returns the value to which the list sets `key`, or NULL. */
+const char *config_list_value(const struct config_list *list, const char *key);
 /* Appends a warning if the list sets min.insync.replicas so high that a topic with `replicas`
  * replicas cannot tolerate the loss of one. */
 void config_list_warn_min_isr(const struct config_list *list, int replicas, char notice[TEXT_MAX]);

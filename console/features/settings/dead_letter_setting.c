@@ -2,6 +2,7 @@
 
 #include "console/base/advice.h"
 #include "console/core/engine/action_ops.h"
+#include "console/features/settings/config_list.h"
 
 #define ENABLE_KEY "errors.deadletterqueue.group.enable"
 #define PREFIX_KEY "errors.deadletterqueue.topic.name.prefix"
@@ -11,11 +12,8 @@
 /* Returns NULL if the list names no topic. */
 static const char *find_topic_name(const struct config_list *list)
 {
-    const struct config_change *change =
-        ARRAY_FIND(c, list->items, list->count,
-                   str_equal(c->key, "errors.deadletterqueue.topic.name") && c->value != NULL &&
-                       c->value[0] != '\0');
-    return change == NULL ? NULL : change->value;
+    const char *name = config_list_value(list, "errors.deadletterqueue.topic.name");
+    return str_equal(name, "") ? NULL : name;
 }
 
 void dead_letter_setting_poll_scope(const struct config_list *list, struct poll_scope *scope)
