@@ -36,12 +36,7 @@ void held_topics_query(struct action_query *q, const struct action_spec *spec,
     q->is_optional = spec->broker != MODEL_NO_BROKER;
     struct list_deleted_topics_request body = {.name = WIRE_STR_NULL,
                                                .includes_backups = !q->is_optional,
-                                               .includes_purges =
-                                                   str_equal(spec->ops->name, "topic-purge"),
                                                .leaving_broker_id = spec->broker};
-    if (body.includes_purges) {
-        body.finished_purge_of = wire_str(spec->topic);
-    }
     admin_list_deleted_topics(action_query_admin(q, action_query_store, &q->data), body);
 }
 

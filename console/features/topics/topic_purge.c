@@ -17,6 +17,17 @@ static const struct parameter parameters[] = {
     {.name = nullptr},
 };
 
+static void query(struct action_query *q, const struct action_spec *spec,
+                  UNUSED const struct model *m)
+{
+    struct list_deleted_topics_request body = {.name = WIRE_STR_NULL,
+                                               .includes_backups = true,
+                                               .includes_purges = true,
+                                               .finished_purge_of = wire_str(spec->topic),
+                                               .leaving_broker_id = MODEL_NO_BROKER};
+    admin_list_deleted_topics(action_query_admin(q, action_query_store, &q->data), body);
+}
+
 static bool is_selected(const struct list_deleted_topics_response_topic *t, const char *word)
 {
     return !t->is_purged &&
@@ -188,7 +199,7 @@ const struct action_ops action_topic_purge = {
     .data_size = sizeof(struct purge),
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
-    .reads.query = held_topics_query,
+    .reads.query = query,
     .plan = plan_purge,
     .preview.row = held_topics_format_row,
     .send = send_request,
