@@ -90,6 +90,6 @@ int migration_check_run(const struct options *o)
              "  barnabasd --config server.properties --check-config");
     }
     int status = severities[report.worst].status;
-    migration_report_free(&report);
+    arena_free(&report.arena);
     return fflush(stdout) == 0 ? status : CHECK_UNKNOWN;
 }

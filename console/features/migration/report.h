@@ -16,16 +16,14 @@ struct migration_finding {
     const char *remedy;
     const char **objects; /* Such as "topic orders". */
     size_t object_count;
-    size_t object_capacity;
 };
 
-/* A zeroed struct is an empty report. */
+/* A zeroed struct is an empty report. Freeing its arena frees all of it. */
 struct migration_report {
     struct arena arena;
     enum migration_severity worst;
     struct migration_finding *findings;
     size_t count;
-    size_t capacity;
 };
 
 /* Adds `object` to the finding with this problem and remedy, which is created if necessary. The
@@ -33,4 +31,3 @@ struct migration_report {
 void migration_report_add(struct migration_report *report, enum migration_severity severity,
                           const char *object, const char *remedy, const char *problem_format, ...)
     __attribute__((format(printf, 5, 6)));
-void migration_report_free(struct migration_report *report);

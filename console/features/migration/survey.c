@@ -180,7 +180,6 @@ static void check_goal(const struct survey *s,
     }
 }
 
-/* Reports the stored work that the way back would lose. */
 static void check_self_healing(struct survey *s)
 {
     const struct describe_self_healing_response *response = check_listing(
@@ -259,6 +258,16 @@ static void check_policies(struct survey *s)
     }
 }
 
+/* What the way back from Barnabas would lose, with the API that reveals it. */
+static const struct {
+    int16_t api_key;
+    void (*check)(struct survey *s);
+} private_checks[] = {
+    {WIRE_DESCRIBE_SELF_HEALING, check_self_healing},    {WIRE_DESCRIBE_RESTORES, check_restores},
+    {WIRE_LIST_BLOCKED_PRINCIPALS, check_blocked_users}, {WIRE_DESCRIBE_POLICIES, check_policies},
+    {WIRE_LIST_DELETED_TOPICS, check_held_topics},
+};
+
 static void check_brokers(struct survey *s, const struct admin_cluster *cluster)
 {
     const char *static_voters = "";
@@ -305,20 +314,10 @@ static void check_cluster(struct survey *s)
     }
     if (of_brokers) {
         check_brokers(s, cluster);
-        if (admin_versions_offer(versions, WIRE_DESCRIBE_SELF_HEALING, 0)) {
-            check_self_healing(s);
-        }
-        if (admin_versions_offer(versions, WIRE_DESCRIBE_RESTORES, 0)) {
-            check_restores(s);
-        }
-        if (admin_versions_offer(versions, WIRE_LIST_BLOCKED_PRINCIPALS, 0)) {
-            check_blocked_users(s);
-        }
-        if (admin_versions_offer(versions, WIRE_DESCRIBE_POLICIES, 0)) {
-            check_policies(s);
-        }
-        if (admin_versions_offer(versions, WIRE_LIST_DELETED_TOPICS, 0)) {
-            check_held_topics(s);
+        FOR_EACH(row, private_checks, ARRAY_LENGTH(private_checks)) {
+            if (admin_versions_offer(versions, row->api_key, 0)) {
+                row->check(s);
+            }
         }
     } else {
         FOR_EACH_ITEM(controller, cluster->nodes) {

@@ -28,7 +28,7 @@ static enum migration_severity evaluate(enum config_resource type, int8_t source
     struct migration_report report = {0};
     migration_check_configs(&report, "object", &result);
     enum migration_severity worst = report.worst;
-    migration_report_free(&report);
+    arena_free(&report.arena);
     return worst;
 }
 
@@ -197,7 +197,7 @@ static void test_feature_levels(void **state)
             struct migration_report report = {0};
             migration_check_feature(&report, features[i].name, level);
             assert_int_equal(report.count, level < features[i].min || level > features[i].max);
-            migration_report_free(&report);
+            arena_free(&report.arena);
         }
     }
 }
