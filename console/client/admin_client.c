@@ -13,10 +13,10 @@
 #include "console/client/relayed_request.h"
 #include "console/client/response_limits.h"
 
-/* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
- * 100,000 partitions is smaller than 20 MB. */
 #define CLIENT_ID "barnabas"
 
+/* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
+ * 100,000 partitions is smaller than 20 MB. */
 enum { MAX_FRAME_BYTES = 64 << 20 };
 
 /* A broker forwards some requests, and holds them while their destination is down. That blocks all

@@ -61,15 +61,15 @@ static bool list_topic(struct backup_listing *l, const struct catalog_topic *t)
     if (l->catalog.pattern_count == 0) {
         add_topic_row(l, t);
     } else if (t->is_selected && !t->is.is_backed_up) {
-        fprintf(stderr, "barnabas: the records of %s are not backed up\n", TEXT_SAFE(t->name));
+        PRINT_ERROR("the records of %s are not backed up", TEXT_SAFE(t->name));
     }
     FOR_EACH_ITEM(p, t->partitions) {
         if (l->catalog.pattern_count > 0) {
             add_partition_rows(l, t->name, &p->is);
         }
         FOR_EACH_ITEM(problem, p->problems) {
-            fprintf(stderr, "barnabas: %s-%d: %s\n", TEXT_SAFE(t->name), (int)p->is.partition,
-                    TEXT_SAFE(wire_str_dup(&l->arena, problem->message)));
+            PRINT_ERROR("%s-%d: %s", TEXT_SAFE(t->name), (int)p->is.partition,
+                        TEXT_SAFE(wire_str_dup(&l->arena, problem->message)));
             has_problem = true;
         }
     }
@@ -106,16 +106,14 @@ int backup_list_run(const struct options *o)
                 (int)one->acl_count, (int)one->quota_count);
     }
     FOR_EACH_ITEM(problem, c->problems) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(*problem));
+        PRINT_ERROR("%s", TEXT_SAFE(*problem));
     }
     FOR_EACH_ITEM(t, c->topics) {
         has_problem |= list_topic(&l, t);
     }
     if (c->pattern_count == 0 && c->topics.count > 0 && !c->topics.items->is_selected) {
-        fprintf(stderr,
-                "barnabas: the backup has over %d partitions; name topics to see their restore "
-                "points\n",
-                CATALOG_SUMMED_PARTITIONS_MAX);
+        PRINT_ERROR("the backup has over %d partitions; name topics to see their restore points",
+                    CATALOG_SUMMED_PARTITIONS_MAX);
     }
     int status = list_options_print(o, &l.table) ? has_problem : 2;
     arena_free(&l.arena);

@@ -153,8 +153,6 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
     return action_cluster_fresh(spec, m, since_ms, why);
 }
 
-DEFINE_ORDER(compare_topics, struct apply_topic, strcmp(a->name, b->name));
-
 static void read_hold(UNUSED struct action_query *q, const struct admin_result *result, void *item)
 {
     const struct list_deleted_topics_response *r = result->response;
@@ -249,7 +247,6 @@ static void query_topics(struct action_query *q, const struct action_spec *spec,
                 .hold_ms = m->parts[MODEL_HEALING].is_unsupported ? 0 : MODEL_UNKNOWN};
         }
     }
-    ARRAY_SORT(queried->topics, queried->topic_count, compare_topics);
     const char *name = arena_printf(&q->arena, "%d", broker);
     admin_describe_configs(
         action_query_admin(q, read_page, arena_dup(&q->arena, &pages, sizeof pages)),
@@ -264,15 +261,12 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
     const struct manifest *wanted = wanted_of(spec);
     struct apply_queried *queried = q->data = arena_alloc(&q->arena, sizeof *queried);
     struct security_list rules = {0};
-    ITEMS_RESERVE(
-        &q->arena, rules,
-        ARRAY_SUM(int, w, wanted->entries, wanted->entry_count, w->entry.kind == SECURITY_POLICY));
     FOR_EACH(w, wanted->entries, wanted->entry_count) {
         const struct security_entry *now =
             security_find(m->security.entries[w->entry.kind], &w->entry);
         if (w->entry.kind == SECURITY_POLICY &&
             (now == NULL || !str_equal(now->value, w->entry.value))) {
-            rules.items[rules.count++] = w->entry;
+            *PUSH_ITEM(&q->arena, rules) = w->entry;
         }
     }
     policy_preview_query(q, m, rules, &queried->policies);

@@ -37,16 +37,12 @@ bool apply_prunes(const struct apply_spec *s, int section, const char *name)
            manifest_find_exclusion(&s->wanted, section, name) == NULL;
 }
 
-static int compare_name(const void *name, const void *topic)
-{
-    return strcmp(name, ((const struct apply_topic *)topic)->name);
-}
+DEFINE_ORDER(compare_topics, struct apply_topic, strcmp(a->name, b->name))
 
 struct apply_topic *apply_find_topic(const struct apply_queried *queried, const char *name)
 {
-    return queried->topics == NULL ? NULL
-                                   : bsearch(name, queried->topics, (size_t)queried->topic_count,
-                                             sizeof *queried->topics, compare_name);
+    struct apply_topic key = {.name = name};
+    return ARRAY_SEARCH(&key, queried->topics, queried->topic_count, compare_topics);
 }
 
 /* Attaches `data` to the newest row, and keeps the rows of one topic and step in one request. */

@@ -48,8 +48,7 @@ static void review_quotas(struct action_plan *plan, UNUSED const struct model *m
 static void kafka_command(const struct action *a, struct bytes *out)
 {
     LOCAL_ARENA(arena);
-    struct config_list list = {arena_array(&arena, (size_t)a->plan.row_count, sizeof *list.items),
-                               0};
+    struct config_list list = {0};
     if (a->plan.row_count == 0) {
         return;
     }
@@ -66,7 +65,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
     }
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (row->skip_reason == NULL) {
-            list.items[list.count++] =
+            *PUSH_ITEM(&arena, list) =
                 (struct config_change){alter_security_entry(row)->quota, row->to_text};
         }
     }

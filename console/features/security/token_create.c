@@ -12,11 +12,16 @@ enum { ID_BYTES = 100, NAME_BYTES_MAX = 4096 };
 
 struct creation {
     struct token_target target;
+    struct word_list words; /* KEY=VALUE */
     char id[ID_BYTES]; /* From the response. */
     const char *owner; /* A user name, or NULL for the console's user. */
-    const char **renewers;
-    int renewer_count;
+    struct word_list renewers;
     int64_t lifetime_ms; /* -1 for the longest that the cluster allows. */
+};
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct creation, words)},
+    {.name = nullptr},
 };
 
 /* Returns what follows "KEY=" in `word`, or NULL. */
@@ -30,24 +35,24 @@ static const char *value_of(const char *word, const char *key)
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct creation *c = spec->data;
-    enum err e = ERR_NONE;
     c->lifetime_ms = -1;
-    c->renewers = arena_array(&spec->arena, (size_t)spec->arg_count + 1, sizeof *c->renewers);
-    for (int i = 0; e == ERR_NONE && i < spec->arg_count; i++) {
-        const char *word = arena_strdup(&spec->arena, spec->args[i]);
-        if (value_of(word, "owner") != NULL && c->owner == NULL) {
-            c->owner = security_user_name(value_of(word, "owner"));
-        } else if (value_of(word, "renewer") != NULL) {
-            c->renewers[c->renewer_count++] = security_user_name(value_of(word, "renewer"));
-        } else if (value_of(word, "lifetime") != NULL && c->lifetime_ms < 0) {
-            e = token_lookup_parse_duration(value_of(word, "lifetime"), &c->lifetime_ms, text);
+    FOR_EACH_ITEM(word, c->words) {
+        const char *owner = value_of(*word, "owner");
+        const char *renewer = value_of(*word, "renewer");
+        const char *lifetime = value_of(*word, "lifetime");
+        if (owner != NULL && c->owner == NULL) {
+            c->owner = security_user_name(owner);
+        } else if (renewer != NULL) {
+            *PUSH_ITEM(&spec->arena, c->renewers) = security_user_name(renewer);
+        } else if (lifetime != NULL && c->lifetime_ms < 0) {
+            RETURN_IF_ERROR(token_lookup_parse_duration(lifetime, &c->lifetime_ms, text));
         } else {
-            err_set(text, "%.100s: expected one owner=NAME, renewer=NAME or one lifetime=DURATION",
-                    word);
-            e = ERR_INVALID;
+            return ERR_FAIL(
+                text, ERR_INVALID,
+                "%.100s: expected one owner=NAME, renewer=NAME or one lifetime=DURATION", *word);
         }
     }
-    return e;
+    return ERR_NONE;
 }
 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
@@ -67,8 +72,8 @@ static bool plan_creation(struct action_plan *plan, const struct action_spec *sp
     plan->created = c->id; /* The response fills it in. */
     char *renewers = action_add_detail(plan, "renewers");
     text_add(renewers, "the owner");
-    for (int i = 0; i < c->renewer_count; i++) {
-        text_add(renewers, ", %s", TEXT_SAFE(c->renewers[i]));
+    FOR_EACH_ITEM(name, c->renewers) {
+        text_add(renewers, ", %s", TEXT_SAFE(*name));
     }
     token_lookup_add_duration(plan, spec, "lifetime", c->lifetime_ms);
     PLAN_ALLOW(plan, "Any client with the token will have all the rights of its owner.");
@@ -89,8 +94,8 @@ static void kafka_command(const struct action *a, struct bytes *out)
     if (c->owner != NULL) {
         append_principal(out, "--owner-principal", c->owner);
     }
-    for (int i = 0; i < c->renewer_count; i++) {
-        append_principal(out, "--renewer-principal", c->renewers[i]);
+    FOR_EACH_ITEM(name, c->renewers) {
+        append_principal(out, "--renewer-principal", *name);
     }
 }
 
@@ -107,8 +112,8 @@ static void read_token(struct admin_request *r, const struct admin_result *resul
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct creation *c = r->data = a->spec.data;
-    admin_create_token(admin_request_admin(r, read_token), c->owner, c->renewers, c->renewer_count,
-                       c->lifetime_ms);
+    admin_create_token(admin_request_admin(r, read_token), c->owner, c->renewers.items,
+                       c->renewers.count, c->lifetime_ms);
 }
 
 static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
@@ -127,6 +132,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
 const struct action_ops action_token_create = {
     .name = "token-create",
     .data_size = sizeof(struct creation),
+    .parameters = parameters,
     .parse = parse,
     .reads.query = query,
     .plan = plan_creation,
