@@ -172,8 +172,8 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
                  ? "no records"
                  : TEXT_FORMAT("offsets %lld to %lld", (long long)start, (long long)end - 1));
     if (p->problems.count > 0) {
-        text_add(out, "; problem 1 of %d: %.*s", (int)p->is.problem_count,
-                 p->problems.items->message.size, p->problems.items->message.data);
+        text_add(out, "; problem 1 of %d: %s", (int)p->is.problem_count,
+                 p->problems.items->message.data);
     } else if (start < end) {
         text_add(out, ", %s, up to %s", TEXT_SIZE(p->is.size_bytes),
                  time_format_local(p->is.max_timestamp_ms, TEXT_BUFFER));
@@ -197,11 +197,11 @@ static bool leave_out_if_unusable(struct action_plan *plan, const struct restore
 {
     FOR_EACH_ITEM(p, t->partitions) {
         if (p->problems.count > 0 && o->on_gap == RESTORE_GAP_FAIL) {
-            action_leave_out(plan, name, -1, "partition %d%s: %.*s", (int)p->is.partition,
+            action_leave_out(plan, name, -1, "partition %d%s: %s", (int)p->is.partition,
                              p->problems.items->kind == BACKUP_NO_POINT
                                  ? " needs a later --at, or --on-gap keep-before to stay empty"
                                  : " needs --on-gap",
-                             p->problems.items->message.size, p->problems.items->message.data);
+                             p->problems.items->message.data);
             return true;
         }
     }

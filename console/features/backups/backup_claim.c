@@ -20,7 +20,7 @@ struct fork_result {
 struct claim_query {
     const struct describe_backup_response_cluster *owner; /* NULL if none has a description. */
     enum store_lease_view lease;
-    const char *store_error; /* Why the catalog could not be read, or NULL. */
+    struct wire_str store_error; /* Why the catalog could not be read, or empty. */
 };
 
 /* A response with an error of the store still has the lease and the key prefix. */
@@ -29,12 +29,6 @@ static struct describe_backup_response *check_page(struct action_query *q,
 {
     bool is_usable = result->code == KAFKA_KAFKA_STORAGE_ERROR || admin_check(result, &q->error);
     return is_usable ? result->response : NULL;
-}
-
-static const char *find_store_error(const struct describe_backup_response *page,
-                                    struct arena *arena)
-{
-    return page->error_message.size > 0 ? wire_str_dup(arena, page->error_message) : NULL;
 }
 
 static void read_owner(struct action_query *q, const struct admin_result *result, void *item)
@@ -46,7 +40,7 @@ static void read_owner(struct action_query *q, const struct admin_result *result
         return;
     }
     found->lease = (enum store_lease_view)page->lease;
-    found->store_error = find_store_error(page, &q->arena);
+    found->store_error = page->error_message;
     found->owner = ARRAY_FIND(each, page->clusters.items, page->clusters.count, each->is_owner);
     if (page->next_cursor > body->cursor && found->owner == NULL) {
         body->cursor = page->next_cursor;
@@ -68,14 +62,14 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
 {
     const struct claim_query *found = spec->queried;
     const char *owner = found->owner != NULL ? catalog_format_cluster(found->owner, TEXT_BUFFER)
-                        : found->store_error != NULL ? "not known; another cluster may own it"
-                                                     : "not known; no backup names one";
+                        : found->store_error.size > 0 ? "not known; another cluster may own it"
+                                                      : "not known; no backup names one";
     action_resource_begin(plan, 1);
     action_resource_row(plan, "owner", owner, m->cluster_id);
     text_add(plan->title, "Claim the key prefix");
     PLAN_DETAIL(plan, "owner", "%s", owner);
-    if (found->store_error != NULL) {
-        PLAN_DETAIL(plan, "store", "%s", TEXT_SAFE(found->store_error));
+    if (found->store_error.size > 0) {
+        PLAN_DETAIL(plan, "store", "%s", TEXT_SAFE(found->store_error.data));
     }
     if (found->lease == STORE_LEASE_LOST) {
         PLAN_DETAIL(plan, "lease",
@@ -134,14 +128,13 @@ static bool plan_fork(struct action_plan *plan, const struct action_spec *spec,
                       UNUSED const struct model *m, UNUSED struct err_text *text)
 {
     const struct describe_backup_response *page = spec->queried;
-    const char *prefix = TEXT_SAFE(wire_str_dup(&plan->arena, page->key_prefix));
+    const char *prefix = TEXT_SAFE(page->key_prefix.data);
     action_resource_begin(plan, 1);
     action_resource_row(plan, "key prefix", TEXT_FORMAT("'%s'", prefix),
                         TEXT_FORMAT("'%sfork-ID/'", prefix));
     text_add(plan->title, "Fork this cluster to a new key prefix");
-    const char *store_error = find_store_error(page, &plan->arena);
-    if (store_error != NULL) {
-        PLAN_DETAIL(plan, "store", "%s", TEXT_SAFE(store_error));
+    if (page->error_message.size > 0) {
+        PLAN_DETAIL(plan, "store", "%s", TEXT_SAFE(page->error_message.data));
     }
     if (page->lease == STORE_LEASE_HELD) {
         PLAN_DETAIL(plan, "lease", "held by this cluster, which needs no fork unless it is a copy");
@@ -176,8 +169,7 @@ static bool verify_fork(const struct action *a, UNUSED const struct model *m, ch
     if (page == NULL) {
         return false;
     }
-    text_add(now, "'%s'",
-             TEXT_SAFE(TEXT_FORMAT("%.*s", page->key_prefix.size, page->key_prefix.data)));
+    text_add(now, "'%s'", TEXT_SAFE(page->key_prefix.data));
     return wanted[0] != '\0' && wire_str_is(page->key_prefix, wanted);
 }
 

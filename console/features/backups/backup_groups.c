@@ -90,7 +90,6 @@ void backup_groups_preview(struct action_plan *plan, const struct catalog *c)
                   "Restore all topics of an application in one command, or it may skip records.");
     }
     if (c->checkpoint.omission.size > 0) {
-        action_leave_out(plan, "group offsets", -1, "%.*s", c->checkpoint.omission.size,
-                         c->checkpoint.omission.data);
+        action_leave_out(plan, "group offsets", -1, "%s", c->checkpoint.omission.data);
     }
 }

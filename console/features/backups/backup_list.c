@@ -69,7 +69,7 @@ static bool list_topic(struct backup_listing *l, const struct catalog_topic *t)
         }
         FOR_EACH_ITEM(problem, p->problems) {
             PRINT_ERROR("%s-%d: %s", TEXT_SAFE(t->name), (int)p->is.partition,
-                        TEXT_SAFE(wire_str_dup(&l->arena, problem->message)));
+                        TEXT_SAFE(problem->message.data));
             has_problem = true;
         }
     }

@@ -162,7 +162,7 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     PLAN_DETAIL(plan, "keeps", "the newest point, with every segment that the log still uses");
     if (p->response->borrowers.size > 0) {
         PLAN_DETAIL(plan, "spares", "the segments that these topics borrow: %s",
-                    TEXT_SAFE(wire_str_dup(&plan->arena, p->response->borrowers)));
+                    TEXT_SAFE(p->response->borrowers.data));
     }
     if (p->response->is_forked) {
         PLAN_DETAIL(plan, "spares",

@@ -20,9 +20,9 @@ static void collect_security(struct catalog *c, const struct describe_backup_res
         struct security_entry e = {SECURITY_ACL, .value = SECURITY_ACL_VALUE};
         e.acl = (struct acl){.resource_type = from->resource_type,
                              .pattern_type = from->pattern_type,
-                             .resource_name = wire_str_dup(c->arena, from->resource_name),
-                             .principal = wire_str_dup(c->arena, from->principal),
-                             .host = wire_str_dup(c->arena, from->host),
+                             .resource_name = from->resource_name.data,
+                             .principal = from->principal.data,
+                             .host = from->host.data,
                              .operation = from->operation,
                              .permission_type = from->permission_type};
         security_name_entry(c->arena, &e);
@@ -31,10 +31,9 @@ static void collect_security(struct catalog *c, const struct describe_backup_res
     FOR_EACH_ITEM(from, page->quotas) {
         struct security_entry e = {SECURITY_QUOTA,
                                    .value = security_quota_value(c->arena, from->value),
-                                   .quota = wire_str_dup(c->arena, from->key)};
+                                   .quota = from->key.data};
         FOR_EACH_ITEM(part, from->entity) {
-            security_set_entity(c->arena, &e, wire_str_dup(c->arena, part->entity_type),
-                                wire_str_dup(c->arena, part->entity_name));
+            security_set_entity(c->arena, &e, part->entity_type.data, part->entity_name.data);
         }
         security_name_entry(c->arena, &e);
         CATALOG_ADD(c, c->entries, e);
@@ -80,7 +79,7 @@ static void collect_settings(struct catalog *c, const struct describe_backup_res
         if (wire_str_is(row->table, stored_table_defs[STORED_BLOCKED_PRINCIPALS].name)) {
             CATALOG_ADD(c, c->blocked, key);
         } else if (wire_str_is(row->table, stored_table_defs[STORED_POLICIES].name)) {
-            collect_policy(c, key, wire_str_dup(c->arena, row->text));
+            collect_policy(c, key, row->text.data);
         }
     }
     FOR_EACH_ITEM(config, page->dynamic_defaults) {
@@ -91,13 +90,12 @@ static void collect_settings(struct catalog *c, const struct describe_backup_res
 static void collect_page(struct catalog *c, const struct describe_backup_response *page)
 {
     int section = c->request.section;
-    c->key_prefix = wire_str_dup(c->arena, page->key_prefix);
+    c->key_prefix = page->key_prefix.data;
     FOR_EACH(from, page->clusters.items, section == BACKUP_CLUSTERS ? page->clusters.count : 0) {
         CATALOG_ADD(c, c->clusters, *from);
     }
     FOR_EACH(from, page->topics.items, section == BACKUP_TOPICS ? page->topics.count : 0) {
-        CATALOG_ADD(c, c->topics,
-                    (struct catalog_topic){wire_str_dup(c->arena, from->name), .is = *from});
+        CATALOG_ADD(c, c->topics, (struct catalog_topic){from->name.data, .is = *from});
     }
     for (int i = 0; section == BACKUP_PARTITIONS && i < page->partitions.count; i++) {
         struct catalog_topic *t = &c->topics.items[c->current_topic];
@@ -112,7 +110,7 @@ static void collect_page(struct catalog *c, const struct describe_backup_respons
     FOR_EACH_ITEM(problem, page->problems) {
         /* Each section repeats the problems of the cluster's description. */
         if (section == BACKUP_TOPICS || section == BACKUP_CHECKPOINT) {
-            CATALOG_ADD(c, c->problems, wire_str_dup(c->arena, problem->message));
+            CATALOG_ADD(c, c->problems, problem->message.data);
         }
     }
     FOR_EACH_ITEM(from, page->checkpoints) {
@@ -125,8 +123,7 @@ static void collect_page(struct catalog *c, const struct describe_backup_respons
 char *catalog_format_cluster(const struct describe_backup_response_cluster *cluster,
                              char out[TEXT_MAX])
 {
-    text_add(out, "cluster %s, %s%s",
-             TEXT_SAFE(TEXT_FORMAT("%.*s", cluster->cluster_id.size, cluster->cluster_id.data)),
+    text_add(out, "cluster %s, %s%s", TEXT_SAFE(cluster->cluster_id.data),
              cluster->time_ms < 0 ? "without an intact description" : "described at ",
              cluster->time_ms < 0 ? "" : time_format_local(cluster->time_ms, TEXT_BUFFER));
     return out;

@@ -48,7 +48,6 @@ struct field_table backup_fields = TABLE(
 
 /* The tables below describe responses, which only shell commands print. */
 #define OWNER struct describe_backup_response_topic
-GETTER(get_stored_name, wire_str_dup(at->arena, it->name))
 GETTER(get_stored_records, it->is_tiered ? "tiered" : it->is_backed_up ? "copied" : "none")
 GETTER(get_stored_deleted, it->deleted_ms != 0)
 /* The parent has the totals of the topic's partitions. */
@@ -58,7 +57,7 @@ GETTER(get_total_oldest, TOTALS->point_count > 0 ? TOTALS->oldest_point_ms : TOT
 GETTER(get_total_bytes, TOTALS->point_count > 0 ? TOTALS->stored_bytes : TOTALS->point_count)
 #undef TOTALS
 struct field_table catalog_topic_fields = TABLE(
-    {DERIVED(get_stored_name), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {MEMBER(name.data), OUTPUT("topic", TEXT, "topic", "The topic")},
     {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id in the source")},
     {MEMBER(partition_count), OUTPUT("partitions", COUNT, "partitions", "Its partitions")},
     {DERIVED(get_stored_records), OUTPUT("records", TEXT, "records", "`tiered`, `copied`, `none`")},

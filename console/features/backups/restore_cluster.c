@@ -65,8 +65,8 @@ static void plan_defaults(struct action_plan *plan, const struct catalog *c,
         const struct admin_resource *all = state->defaults->items;
         const struct admin_config *now = ARRAY_FIND(one, all->configs.items, all->configs.count,
                                                     wire_str_is(saved->name, one->name));
-        const char *name = TEXT_FORMAT(DEFAULT_ROW "%.*s", saved->name.size, saved->name.data);
-        const char *value = wire_str_dup(&plan->arena, saved->value);
+        const char *name = TEXT_FORMAT(DEFAULT_ROW "%s", saved->name.data);
+        const char *value = saved->value.data;
         const char *current = now != NULL ? now->value : NULL;
         if (now == NULL) {
             action_resource_row(plan, name, NULL, value);

@@ -18,11 +18,9 @@ static void add_overrides(struct action_plan *plan, const struct catalog_topic *
                           const struct model *m)
 {
     FOR_EACH_ITEM(override, t->overrides) {
-        struct config_change change = {wire_str_dup(&plan->arena, override->name),
-                                       wire_str_dup(&plan->arena, override->value)};
-        char *text = TEXT_FORMAT(
-            "keeps the inherited %s=%s; the default here is %s.", change.key, change.value,
-            text_or(wire_str_dup(&plan->arena, override->default_value), "not set"));
+        struct config_change change = {override->name.data, override->value.data};
+        char *text = TEXT_FORMAT("keeps the inherited %s=%s; the default here is %s.", change.key,
+                                 change.value, text_or(override->default_value.data, "not set"));
         config_list_warn_min_isr(&(struct config_list){&change, 1},
                                  MIN(t->is.replication_factor, m->broker_count), text);
         add_effect(plan, text);

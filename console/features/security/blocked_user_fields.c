@@ -6,11 +6,9 @@
 
 /* clang-format off */
 #define OWNER struct list_blocked_principals_response_principal
-GETTER(get_blocked_name, wire_str_dup(at->arena, it->name))
-GETTER(get_blocked_by, wire_str_dup(at->arena, it->blocked_by))
 struct field_table blocked_user_fields = TABLE(
-    {DERIVED(get_blocked_name), OUTPUT("principal", PRINCIPAL, "principal", "The blocked user")},
-    {DERIVED(get_blocked_by), OUTPUT("blocked_by", PRINCIPAL, "blocked by", "A principal")},
+    {MEMBER(name.data), OUTPUT("principal", PRINCIPAL, "principal", "The blocked user")},
+    {MEMBER(blocked_by.data), OUTPUT("blocked_by", PRINCIPAL, "blocked by", "A principal")},
     {MEMBER(blocked_ms), OUTPUT("blocked_ms", TIME, "blocked (UTC)", "When it was blocked")},
 );
 #undef OWNER

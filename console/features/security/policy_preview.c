@@ -21,10 +21,9 @@ static void describe_violators(struct arena *arena, const char *rule,
     int listed = 0;
     text_add(line, " %d topic%s:", (int)found->violator_count, text_plural(found->violator_count));
     FOR_EACH_ITEM(v, found->violators) {
-        const char *value = policy_format(arena, rule, wire_str_dup(arena, v->value));
+        const char *value = policy_format(arena, rule, v->value.data);
         if (strlen(line) + (size_t)v->topic.size + strlen(value) + LINE_END_BYTES < TEXT_MAX) {
-            text_add(line, "%s %s (%s)", listed++ > 0 ? "," : "", wire_str_dup(arena, v->topic),
-                     value);
+            text_add(line, "%s %s (%s)", listed++ > 0 ? "," : "", v->topic.data, value);
         }
     }
     if (listed < found->violator_count) {

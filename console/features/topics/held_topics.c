@@ -50,7 +50,7 @@ bool held_topics_explain_stranded(const struct list_deleted_topics_response *hel
         count += t->stranded_partition_count > 0;
         if (t->stranded_partition_count > 0 &&
             (named == 0 || strlen(names) + (size_t)t->name.size < STRANDED_NAMES_BYTES)) {
-            text_add(names, "%s%.*s", named++ > 0 ? ", " : "", (int)t->name.size, t->name.data);
+            text_add(names, "%s%s", named++ > 0 ? ", " : "", t->name.data);
         }
     }
     if (count > 0) {

@@ -35,8 +35,8 @@ static void collect_copies(struct stray_survey *s, struct arena *arena)
     FOR_EACH_ITEM(broker, s->brokers) {
         for (int i = 0; broker->listing != NULL && i < broker->listing->strays.count; i++) {
             const struct list_adoptable_response_stray *stray = &broker->listing->strays.items[i];
-            s->copies.items[s->copies.count++] = (struct surveyed_replica){
-                *stray, wire_str_dup(arena, stray->topic), .broker = broker->id};
+            s->copies.items[s->copies.count++] =
+                (struct surveyed_replica){*stray, stray->topic.data, .broker = broker->id};
         }
     }
     ARRAY_SORT(s->copies.items, count, by_replica);
@@ -133,7 +133,7 @@ static void read_outcomes(struct action_query *q, const struct inspect_stray_res
         const struct inspect_stray_response_outcome *found = &log->outcomes.items[i];
         struct stray_transaction *open = &s->transactions.items[i];
         if (found->transactional_id.size > 0 && open->outcome == ADOPTION_UNDECIDED) {
-            open->transactional_id = wire_str_dup(&q->arena, found->transactional_id);
+            open->transactional_id = found->transactional_id.data;
             open->outcome = (enum adoption_outcome)found->outcome;
         }
     }

@@ -43,8 +43,7 @@ static void add_deleted(struct action_plan *plan,
                             ? held_topics_describe(t, TEXT_BUFFER)
                             : TEXT_FORMAT("id %s, %s purged", UUID_TEXT(&t->topic_id),
                                           t->is_purged ? "already" : "being");
-    struct action_row *row =
-        action_resource_row(plan, wire_str_dup(&plan->arena, t->name), state, NULL);
+    struct action_row *row = action_resource_row(plan, t->name.data, state, NULL);
     row->topic_id = t->topic_id;
     PLAN_EFFECT(plan, EFFECT_ERASES_HELD_TOPIC, .topic_id = t->topic_id);
     row->data = t->borrows ? source : NULL;
@@ -56,7 +55,7 @@ static void add_deleted(struct action_plan *plan,
     }
     if (t->borrowers.size > 0) {
         PLAN_NOTE(plan, "The segments that these topics borrow are spared: %s.",
-                  TEXT_SAFE(wire_str_dup(&plan->arena, t->borrowers)));
+                  TEXT_SAFE(t->borrowers.data));
     }
     if (t->source.size > 0) {
         PLAN_NOTE(plan, "It %s %s, whose objects are not erased; purge that topic too.",
@@ -148,7 +147,6 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     const struct list_deleted_topics_response_topic *t = find_unfinished(a);
     const struct action_row *borrower =
         ARRAY_FIND(row, a->plan.rows, a->plan.row_count, row->data != NULL);
-    LOCAL_ARENA(arena);
     if (t == NULL && borrower != NULL) {
         text_add(now,
                  "the topic's own data is gone, but its borrowed segments were not erased; they "
@@ -167,9 +165,9 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         if (t->borrowers.size > 0) {
             text_add(now,
                      "its segments stay until `barnabas backup claim --borrowed` has run for %s; ",
-                     TEXT_SAFE(wire_str_dup(&arena, t->borrowers)));
+                     TEXT_SAFE(t->borrowers.data));
         }
-        text_add(now, "%s", TEXT_SAFE(wire_str_dup(&arena, t->purge_status)));
+        text_add(now, "%s", TEXT_SAFE(t->purge_status.data));
     }
     return t == NULL && borrower == NULL;
 }

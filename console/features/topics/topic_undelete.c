@@ -80,7 +80,7 @@ static const char *find_obstacle(const struct action_spec *spec, const deleted_t
 static void add_topic(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, const deleted_topic *t, bool is_only_topic)
 {
-    const char *old_name = wire_str_dup(&plan->arena, t->name);
+    const char *old_name = arena_strdup(&plan->arena, t->name.data);
     const char *name = text_or(undeletion_of(spec)->new_name, old_name);
     bool is_taken = model_find_topic(m, name) != NULL;
     const char *obstacle = find_obstacle(spec, t, is_taken);
@@ -125,13 +125,11 @@ static bool choose_topics(struct chosen_topics *chosen,
                           const struct list_deleted_topics_response *held, const char *word,
                           struct err_text *text)
 {
-    LOCAL_ARENA(arena);
     bool is_found = false;
     err_set(text, "the cluster holds no deleted topic %s; see `barnabas topic list --deleted`",
             word);
     FOR_EACH_ITEM(t, held->topics) {
-        if (fnmatch(word, wire_str_dup(&arena, t->name), 0) != 0 &&
-            strcmp(UUID_TEXT(&t->topic_id), word) != 0) {
+        if (fnmatch(word, t->name.data, 0) != 0 && strcmp(UUID_TEXT(&t->topic_id), word) != 0) {
             continue;
         }
         if (t->expires_ms == 0) {
@@ -181,7 +179,7 @@ static void conclude(struct action_plan *plan, const struct action_spec *spec,
     }
     if (chosen->passed_over != NULL) {
         PLAN_NOTE(plan, "Another topic named %s stays held; its id %s selects it.",
-                  TEXT_SAFE(wire_str_dup(&plan->arena, chosen->passed_over->name)),
+                  TEXT_SAFE(chosen->passed_over->name.data),
                   UUID_TEXT(&chosen->passed_over->topic_id));
     }
 }
@@ -199,8 +197,7 @@ static bool plan_undelete(struct action_plan *plan, const struct action_spec *sp
         return false;
     }
     if (chosen.count == 1) {
-        text_add(plan->title, "Undelete topic %s",
-                 TEXT_SAFE(wire_str_dup(&plan->arena, chosen.items->name)));
+        text_add(plan->title, "Undelete topic %s", TEXT_SAFE(chosen.items->name.data));
     } else if (undeletion_of(spec)->new_name == NULL) {
         text_add(plan->title, "Undelete %d topics", chosen.count);
     } else {
