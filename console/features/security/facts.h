@@ -31,8 +31,8 @@ struct security_facts {
 extern const struct feature_facts security_feature_facts;
 extern const struct feature_polling security_polling;
 extern const struct health_condition security_conditions[];
-extern struct field_table security_fact_fields, policy_fields, quota_fields, rule_fields,
-    token_fields, user_fields;
+extern struct field_table security_fact_fields, blocked_user_fields, policy_fields, quota_fields,
+    rule_fields, token_fields, user_fields;
 
 static inline struct security_facts *security_facts_of(const struct model *m)
 {

@@ -1,5 +1,6 @@
-/* The fields of users, ACLs, quotas, policies and tokens. See rows.h for the notation. */
+/* The fields of users, blocks, ACLs, quotas, policies and tokens. See rows.h for the notation. */
 
+#include "console/client/admin/private_apis.h"
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/security.h"
 #include "console/core/snapshot/security_names.h"
@@ -109,6 +110,14 @@ struct field_table token_fields = STORED_TABLE(
     {AT(max_ms), JSON("max_ms", TIME_OR_0, "The limit on renewals")},
     {DERIVED(get_token_left), COLUMN("left_ms", DURATION, "left")},
     {DERIVED(get_token_renewable), COLUMN("renewable_ms", DURATION, "renewable")},
+);
+#undef OWNER
+
+#define OWNER struct list_blocked_principals_response_principal
+struct field_table blocked_user_fields = TABLE(
+    {MEMBER(name.data), OUTPUT("principal", PRINCIPAL, "principal", "The blocked user")},
+    {MEMBER(blocked_by.data), OUTPUT("blocked_by", PRINCIPAL, "blocked by", "A principal")},
+    {MEMBER(blocked_ms), OUTPUT("blocked_ms", TIME, "blocked (UTC)", "When it was blocked")},
 );
 #undef OWNER
 

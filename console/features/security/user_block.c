@@ -6,8 +6,8 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/term/column.h"
-#include "console/features/security/blocked_user_fields.h"
 #include "console/features/security/commands.h"
+#include "console/features/security/facts.h"
 #include "console/features/security/kinds.h"
 #include "console/features/security/security_syntax.h"
 

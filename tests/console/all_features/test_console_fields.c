@@ -18,7 +18,7 @@
 #include "console/features/overview/screens.h"
 #include "console/features/quorum/screens.h"
 #include "console/features/schemas/registry.h"
-#include "console/features/security/blocked_user_fields.h"
+#include "console/features/security/facts.h"
 #include "console/features/security/screens.h"
 #include "console/features/settings/screens.h"
 #include "console/features/topics/held_topic_fields.h"
