@@ -107,6 +107,11 @@ json_t *connector_read_file(const char *path, struct err_text *text)
     return object;
 }
 
+const struct parameter connector_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct connector_args, words)},
+    {.name = nullptr},
+};
+
 enum err connector_set_id(struct action_spec *spec, const char *word, struct err_text *text)
 {
     ((struct connector_args *)spec->data)->id = arena_strdup_or_null(&spec->arena, word);

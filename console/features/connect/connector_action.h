@@ -22,6 +22,7 @@ enum connector_progress { CONNECTOR_PENDING, CONNECTOR_FAILING, CONNECTOR_IDLE, 
 /* The spec->data of every kind. */
 struct connector_args {
     const char *id; /* [CLUSTER/]NAME */
+    struct word_list words; /* The arguments after it. */
     struct connector_value *values;
     int value_count;
     bool has_file;
@@ -105,6 +106,7 @@ bool connector_has_settled(struct action *a, enum connector_progress progress, b
 
 /* Operations of struct action_ops. */
 enum err connector_set_id(struct action_spec *spec, const char *word, struct err_text *text);
+extern const struct parameter connector_parameters[];
 extern const struct action_service connector_service;
 void connector_query(struct action_query *q, const struct action_spec *spec, const struct model *m);
 void connector_format_row(const struct action_row *row, char out[TEXT_MAX]);
@@ -116,9 +118,10 @@ enum err connector_undo(struct action_spec *spec, struct err_text *text);
 
 #define CONNECTOR_SERVICE_OPS(kind)                                                                \
     .name = "connector-" kind, .data_size = sizeof(struct connector_args),                         \
-    .arguments = {connector_set_id}, .service = &connector_service,                                \
-    .reads.awaited_node = "Kafka Connect", .reads.extra_timeout_ms = ADMIN_TIMEOUT_MS,             \
-    .preview.row = connector_format_row, .outcome.failed = "The change failed",                    \
+    .arguments = {connector_set_id}, .parameters = connector_parameters,                           \
+    .service = &connector_service, .reads.awaited_node = "Kafka Connect",                          \
+    .reads.extra_timeout_ms = ADMIN_TIMEOUT_MS, .preview.row = connector_format_row,               \
+    .outcome.failed = "The change failed",                                                         \
     .replay.lasting_effect = "what connectors read, wrote or missed in the meantime"
 #define CONNECTOR_OPS(kind)                                                                        \
     CONNECTOR_SERVICE_OPS(kind), .send = connector_send, .advance = connector_advance,             \

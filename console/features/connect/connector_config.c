@@ -17,8 +17,9 @@
 static enum err parse_settings(struct action_spec *spec, int first, json_t *config,
                                struct err_text *text)
 {
-    for (int i = first; i < spec->arg_count; i++) {
-        char *value = arena_strdup(&spec->arena, spec->args[i]);
+    const struct connector_args *args = spec->data;
+    for (int i = first; i < args->words.count; i++) {
+        char *value = arena_strdup(&spec->arena, args->words.items[i]);
         const char *key = strsep(&value, "=");
         /* In "password:c2VjcmV0==", the key would have the secret. */
         if (key[0] == '\0' || key[0] == '@' || (value != NULL && strpbrk(key, ": ") != NULL) ||
@@ -57,7 +58,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct connector_args *args = spec->data;
     bool is_named = args->id[0] != '@';
-    const char *path = is_named && spec->arg_count > 0 ? spec->args[0] : args->id;
+    const char *path = is_named && args->words.count > 0 ? args->words.items[0] : args->id;
     args->has_file = path[0] == '@';
     json_auto_t *file = args->has_file ? connector_read_file(path + 1, text) : json_object();
     if (file == NULL) {

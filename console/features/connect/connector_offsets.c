@@ -74,17 +74,18 @@ static struct connector_value read_word(struct arena *arena, const char *word)
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct connector_args *args = spec->data;
-    args->has_file = spec->arg_count == 1 && spec->args[0][0] == '@';
-    json_auto_t *file = args->has_file ? connector_read_file(spec->args[0] + 1, text) : NULL;
+    const struct word_list words = args->words;
+    args->has_file = words.count == 1 && words.items[0][0] == '@';
+    json_auto_t *file = args->has_file ? connector_read_file(words.items[0] + 1, text) : NULL;
     const json_t *list = json_object_get(file, "offsets");
     if (args->has_file && file == NULL) {
         return ERR_INVALID;
     }
-    args->value_count = args->has_file ? (int)json_array_size(list) : spec->arg_count;
+    args->value_count = args->has_file ? (int)json_array_size(list) : words.count;
     args->values = arena_array(&spec->arena, (size_t)args->value_count + 1, sizeof *args->values);
     for (int i = 0; i < args->value_count; i++) {
         args->values[i] = args->has_file ? read_entry(&spec->arena, json_array_get(list, (size_t)i))
-                                         : read_word(&spec->arena, spec->args[i]);
+                                         : read_word(&spec->arena, words.items[i]);
     }
     err_set(text, "expected PARTITION=OFFSET, or @FILE with {\"offsets\": [{\"partition\": {...}, "
                   "\"offset\": {...}}]}");

@@ -13,18 +13,17 @@ static void mark_connectors(struct action_spec *spec, int count)
     spec->mark_count = count + 1;
     spec->marks = arena_array(&spec->arena, (size_t)spec->mark_count, sizeof *spec->marks);
     for (int i = 0; i <= count; i++) {
-        spec->marks[i] = (struct action_mark){
-            i == 0 ? args->id : arena_strdup(&spec->arena, spec->args[i - 1]), -1};
+        spec->marks[i] = (struct action_mark){i == 0 ? args->id : args->words.items[i - 1], -1};
     }
 }
 
 static enum err parse_restart(struct action_spec *spec, UNUSED struct err_text *text)
 {
     struct connector_args *args = spec->data;
-    const char *last = spec->arg_count > 0 ? spec->args[spec->arg_count - 1] : "";
+    const char *last = args->words.count > 0 ? args->words.items[args->words.count - 1] : "";
     args->only_failed = str_equal(last, "failed");
     args->has_task = action_parse_number(last, "", 0, INT32_MAX, &args->task, NULL) == ERR_NONE;
-    mark_connectors(spec, spec->arg_count - (args->only_failed || args->has_task));
+    mark_connectors(spec, args->words.count - (args->only_failed || args->has_task));
     return ERR_NONE;
 }
 
@@ -70,7 +69,7 @@ static enum err parse_state(struct action_spec *spec, UNUSED struct err_text *te
     args->state = spec->ops == &action_connector_pause  ? "PAUSED"
                   : spec->ops == &action_connector_stop ? "STOPPED"
                                                         : "RUNNING";
-    mark_connectors(spec, spec->arg_count);
+    mark_connectors(spec, args->words.count);
     return ERR_NONE;
 }
 

@@ -12,21 +12,20 @@
 #include "console/features/security/facts.h"
 #include "console/features/security/security_internal.h"
 
-struct security_spec *alter_security_select(struct action_spec *spec,
-                                            const struct security_planner *planner)
-{
-    struct security_spec *s = action_spec_set_kind(spec, planner->ops);
-    s->planner = planner;
-    return s;
-}
+const struct parameter alter_security_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct security_spec, words)},
+    {.name = nullptr},
+};
 
 enum err alter_security_parse(struct action_spec *spec, const struct security_planner *planner,
                               enum security_verb verb, struct err_text *text)
 {
-    struct security_spec *s = alter_security_select(spec, planner);
+    struct security_spec *s = spec->data;
+    s->planner = planner;
+    spec->ops = planner->ops;
     spec->needs_password = planner->kind == SECURITY_USER && verb != SECURITY_DELETE;
-    return security_parse_arguments(&spec->arena, planner->kind, verb, spec->args, spec->arg_count,
-                                    &s->command, text)
+    return security_parse_arguments(&spec->arena, planner->kind, verb, s->words.items,
+                                    s->words.count, &s->command, text)
                ? ERR_NONE
                : ERR_INVALID;
 }

@@ -20,7 +20,8 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 {
     const char *name = spec->entry->row_count > 0 ? spec->entry->rows[0].topic : "";
     int kind = FIND_INDEX(i, SECURITY_KINDS, starts_with(name, security_kinds[i].command));
-    alter_security_select(spec, planners[kind >= 0 ? kind : SECURITY_USER]);
+    const struct security_planner *planner = planners[kind >= 0 ? kind : SECURITY_USER];
+    ((struct security_spec *)action_spec_set_kind(spec, planner->ops))->planner = planner;
     return ERR_NONE;
 }
 

@@ -18,6 +18,7 @@ struct security_planner {
 
 struct security_spec {
     const struct security_planner *planner;
+    struct word_list words;
     struct security_command command; /* Has no entries for an undo. */
 };
 
@@ -36,9 +37,7 @@ static inline const struct security_entry *alter_security_entry(const struct act
     return row->data;
 }
 
-/* Makes `spec` one of this kind, and returns its data. */
-struct security_spec *alter_security_select(struct action_spec *spec,
-                                            const struct security_planner *planner);
+extern const struct parameter alter_security_parameters[];
 /* Reads the arguments of the command with this verb, and sets the kind. */
 enum err alter_security_parse(struct action_spec *spec, const struct security_planner *planner,
                               enum security_verb verb, struct err_text *text);
@@ -48,7 +47,9 @@ enum err alter_security_parse(struct action_spec *spec, const struct security_pl
     {                                                                                              \
         return alter_security_parse(spec, &(planner), verb, text);                                 \
     }                                                                                              \
-    const struct action_ops action_##symbol = {.parse = parse_##symbol}
+    const struct action_ops action_##symbol = {.data_size = sizeof(struct security_spec),          \
+                                               .parameters = alter_security_parameters,            \
+                                               .parse = parse_##symbol}
 
 /* Returns true if the row is skipped, and then appends why. */
 bool alter_security_format_skipped(const struct action_row *row, char out[TEXT_MAX]);

@@ -55,12 +55,16 @@ static enum config_resource resource_of(const struct action_spec *spec)
     return subject_of(spec)->type;
 }
 
+const struct parameter alter_configs_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct config_spec, words)},
+    {.name = nullptr},
+};
+
 enum err alter_configs_parse(struct action_spec *spec, struct err_text *text)
 {
-    struct config_spec *c =
-        spec->data != NULL ? spec->data : action_spec_set_kind(spec, &action_alter_configs);
+    struct config_spec *c = spec->data;
     RETURN_IF_ERROR(
-        config_list_parse(&c->changes, &spec->arena, spec->args, spec->arg_count, true, text));
+        config_list_parse(&c->changes, &spec->arena, c->words.items, c->words.count, true, text));
     if (ARRAY_ANY(change, c->changes.items, c->changes.count,
                   str_equal(change->key, MIRROR_SOURCE_SETTING))) {
         return ERR_FAIL(text, ERR_REFUSED,
@@ -678,19 +682,14 @@ void alter_configs_send(struct admin_request *r, const struct action *a)
                         resource_of(&a->spec), resources, count);
 }
 
-const struct action_ops action_alter_configs = {
-    .name = "config",
-    .data_size = sizeof(struct config_spec),
-    .reads.poll_scope = alter_configs_poll_scope,
-    .plan = alter_configs_plan,
-    .advance = confirmed_time_await,
-    .replay.undo = action_replan,
-    ALTER_CONFIGS_OPS,
-};
-const struct action_ops action_group_config = {.arguments = {action_spec_set_group},
-                                               .parse = alter_configs_parse};
-const struct action_ops action_cluster_config = {.parse = alter_configs_parse};
-const struct action_ops action_broker_config = {.arguments = {action_spec_set_broker},
-                                                .parse = alter_configs_parse};
-const struct action_ops action_topic_config = {.arguments = {action_spec_set_topic},
-                                               .parse = alter_configs_parse};
+#define CONFIG_OPS                                                                                 \
+    .name = "config", .data_size = sizeof(struct config_spec),                                     \
+    .parameters = alter_configs_parameters, .parse = alter_configs_parse,                          \
+    .reads.poll_scope = alter_configs_poll_scope, .plan = alter_configs_plan,                      \
+    .advance = confirmed_time_await, .replay.undo = action_replan, ALTER_CONFIGS_OPS
+
+/* Without a resource, the changes are those of the cluster's defaults. */
+const struct action_ops action_alter_configs = {CONFIG_OPS};
+const struct action_ops action_topic_config = {.arguments = {action_spec_set_topic}, CONFIG_OPS};
+const struct action_ops action_group_config = {.arguments = {action_spec_set_group}, CONFIG_OPS};
+const struct action_ops action_broker_config = {.arguments = {action_spec_set_broker}, CONFIG_OPS};

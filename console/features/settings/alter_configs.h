@@ -15,10 +15,12 @@ struct config_subject {
 /* The spec->data of these kinds begins with this struct. */
 struct config_spec {
     const struct config_subject *subject; /* NULL for the spec's topic, group, broker or cluster. */
+    struct word_list words;               /* The arguments after the resource. */
     struct config_list changes;
 };
 
-/* Operations of struct action_ops. */
+/* Members of struct action_ops. */
+extern const struct parameter alter_configs_parameters[];
 enum err alter_configs_parse(struct action_spec *spec, struct err_text *text);
 void alter_configs_poll_scope(const struct action_spec *spec, struct poll_scope *scope);
 bool alter_configs_is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,

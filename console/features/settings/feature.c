@@ -15,7 +15,7 @@ static const struct command commands[] = {
      .view = &view_configs, .section = &section_features, .options = "filter", .position = 90},
     {"cluster alter", "KEY[=VALUE]...",
      "change the default settings of all brokers; KEY without a value removes the override",
-     .action = &action_cluster_config, .confirm = "cluster when reducing retention",
+     .action = &action_alter_configs, .confirm = "cluster when reducing retention",
      .example = "min.insync.replicas=2", .position = 140},
     {"cluster alter --upgrade-feature", "FEATURE=LEVEL...",
      "raise feature levels, once all nodes support them", .action = &action_upgrade_feature,

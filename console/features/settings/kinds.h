@@ -6,7 +6,6 @@
 /* alter_configs.c */
 extern const struct action_ops action_alter_configs;
 extern const struct action_ops action_group_config;
-extern const struct action_ops action_cluster_config;
 extern const struct action_ops action_broker_config;
 extern const struct action_ops action_topic_config;
 

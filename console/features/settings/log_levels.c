@@ -12,12 +12,7 @@ static const struct config_subject loggers = {
     .unknown_name = "unknown logger; see `broker describe --loggers`",
 };
 
-struct level_change {
-    struct config_spec config;
-    struct word_list levels; /* [LOGGER=]LEVEL */
-};
-
-/* Returns the level of such a word in capitals, or NULL if it is unknown. */
+/* Returns the level of a word [LOGGER=]LEVEL in capitals, or NULL if it is unknown. */
 static const char *level_of(const char *word)
 {
     static const char *const levels[] = {"FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE"};
@@ -34,7 +29,7 @@ static const char *check_level(UNUSED void *member, const char *word)
 }
 
 static const struct parameter parameters[] = {
-    {PARAMETER_ARGUMENT, STORED_IN(struct level_change, levels), .parse = check_level},
+    {PARAMETER_ARGUMENT, STORED_IN(struct config_spec, words), .parse = check_level},
     {.name = nullptr},
 };
 
@@ -63,10 +58,10 @@ static const char *effective_level(const struct model_settings *s, const char *l
 static bool plan_levels(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, struct err_text *text)
 {
-    const struct level_change *c = spec->data;
+    const struct config_spec *c = spec->data;
     const struct model_settings *s = alter_configs_find_settings(spec, NULL, m);
     struct config_list levels = {0};
-    FOR_EACH_ITEM(word, c->levels) {
+    FOR_EACH_ITEM(word, c->words) {
         char *level = arena_strdup(&plan->arena, *word);
         const char *logger = strchr(level, '=') == NULL ? "root" : strsep(&level, "=");
         *PUSH_ITEM(&plan->arena, levels) =
@@ -81,7 +76,7 @@ static bool plan_levels(struct action_plan *plan, const struct action_spec *spec
 
 const struct action_ops action_log_levels = {
     .name = "log-levels",
-    .data_size = sizeof(struct level_change),
+    .data_size = sizeof(struct config_spec),
     .arguments = {action_spec_set_broker},
     .parameters = parameters,
     .parse = set_subject,

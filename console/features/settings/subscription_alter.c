@@ -25,6 +25,7 @@ const struct action_ops action_subscription_config = {
     .name = "subscription-config",
     .data_size = sizeof(struct config_spec),
     .arguments = {action_spec_set_group},
+    .parameters = alter_configs_parameters,
     .parse = parse,
     .reads.poll_scope = alter_configs_poll_scope,
     .plan = alter_configs_plan,
