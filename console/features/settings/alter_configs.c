@@ -239,6 +239,20 @@ static const char *explain_unknown_config(const struct planner *pl, const struct
                : text_or(subject_of(pl->spec)->unknown_name, "unknown config name");
 }
 
+static struct action_row *add_config_row(const struct planner *pl, const struct model_topic *t,
+                                         const struct config_row *data, const char *from)
+{
+    struct config_change change = data->change;
+    const char *name = has_pattern(pl->spec)
+                           ? arena_printf(&pl->plan->arena, "%s %s", data->resource, change.key)
+                           : change.key;
+    struct action_row *row = action_resource_row(
+        pl->plan, name, from, data->is_sensitive && change.value != NULL ? HIDDEN : change.value);
+    row->data = data;
+    row->topic_id = t == NULL ? row->topic_id : t->id;
+    return row;
+}
+
 /* Adds one change of the resource that has the configs `s`. `t` is NULL unless that is a topic. */
 static void add_setting(struct planner *pl, const struct model_topic *t,
                         const struct model_settings *s, struct config_change change)
@@ -250,13 +264,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
     struct config_row *data = arena_alloc(&plan->arena, sizeof *data);
     *data = (struct config_row){arena_strdup_or_null(&plan->arena, t == NULL ? pl->group : t->name),
                                 change, .is_sensitive = now != NULL && now->sensitive};
-    struct action_row *row = action_resource_row(
-        plan,
-        has_pattern(pl->spec) ? arena_printf(&plan->arena, "%s %s", data->resource, change.key)
-                              : change.key,
-        from, data->is_sensitive && to != NULL ? HIDDEN : to);
-    row->data = data;
-    row->topic_id = t == NULL ? row->topic_id : t->id;
+    struct action_row *row = add_config_row(pl, t, data, from);
     /* barnabasd does not list the overrides from Apache Kafka whose names it does not know. */
     if (now == NULL && to == NULL && !has_pattern(pl->spec)) {
         row->from_text = "(not listed)";
