@@ -7,8 +7,7 @@
 #include "console/features/backups/facts.h"
 
 struct backup_listing {
-    struct arena arena;
-    struct catalog catalog;
+    struct catalog catalog; /* Its arena also holds the rows. */
     struct table table;
 };
 
@@ -28,7 +27,7 @@ static bool read_catalog(const struct options *o, struct catalog *c)
 
 static void add_topic_row(struct backup_listing *l, const struct catalog_topic *t)
 {
-    struct describe_backup_response_partition *sum = arena_alloc(&l->arena, sizeof *sum);
+    struct describe_backup_response_partition *sum = arena_alloc(l->catalog.arena, sizeof *sum);
     FOR_EACH_ITEM(p, t->partitions) {
         sum->point_count = MAX(sum->point_count, p->is.point_count);
         sum->oldest_point_ms = MAX(sum->oldest_point_ms, p->is.oldest_point_ms);
@@ -43,7 +42,7 @@ static void add_topic_row(struct backup_listing *l, const struct catalog_topic *
 static void add_partition_rows(struct backup_listing *l, const char *topic,
                                const struct describe_backup_response_partition *p)
 {
-    struct backup_point_owner *owner = arena_alloc(&l->arena, sizeof *owner);
+    struct backup_point_owner *owner = arena_alloc(l->catalog.arena, sizeof *owner);
     *owner = (struct backup_point_owner){topic, p->partition};
     if (!l->catalog.options.lists_points) {
         table_add(&l->table, (struct row){{topic, p->partition}, p, topic});
@@ -78,9 +77,10 @@ static bool list_topic(struct backup_listing *l, const struct catalog_topic *t)
 
 int backup_list_run(const struct options *o)
 {
+    LOCAL_ARENA(arena);
     struct backup_listing l = {0};
     struct catalog *c = &l.catalog;
-    *c = (struct catalog){&l.arena, *(const struct restore_options *)o->own, .patterns = o->words,
+    *c = (struct catalog){&arena, *(const struct restore_options *)o->own, .patterns = o->words,
                           o->word_count};
     if ((c->options.verifies || c->options.lists_points) && c->pattern_count == 0) {
         static const char *const everything = "*";
@@ -89,14 +89,13 @@ int backup_list_run(const struct options *o)
     }
     if (!read_catalog(o, c)) {
         PRINT_ERROR("%s", TEXT_SAFE(c->error.text));
-        arena_free(&l.arena);
         return 3;
     }
     list_options_begin_table(&l.table,
                              c->options.lists_points ? &catalog_point_fields
                              : c->pattern_count > 0  ? &catalog_partition_fields
                                                      : &catalog_topic_fields,
-                             &l.arena);
+                             &arena);
     bool has_problem = c->problems.count > 0;
     FOR_EACH_ITEM(one, c->clusters) {
         fprintf(o->format == FORMAT_TABLE ? stdout : stderr,
@@ -116,6 +115,5 @@ int backup_list_run(const struct options *o)
                     CATALOG_SUMMED_PARTITIONS_MAX);
     }
     int status = list_options_print(o, &l.table) ? has_problem : 2;
-    arena_free(&l.arena);
     return fflush(stdout) == 0 ? status : 3;
 }

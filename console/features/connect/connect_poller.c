@@ -7,8 +7,6 @@
 #include "console/features/connect/connect_config.h"
 #include "console/features/connect/responses.h"
 
-#define CONNECT_LISTING_PATH "/connectors?expand=status&expand=info"
-
 enum {
     CONNECT_CALLS = 4,            /* Concurrent requests to one cluster. */
     CONNECT_BACKGROUND_MS = 3000, /* The least time between polls while no view shows connectors. */

@@ -61,8 +61,7 @@ static void query(struct action_query *q, const struct action_spec *spec,
     struct connector_set *set = q->data = arena_alloc(&q->arena, sizeof *set);
     set->settings = q->action->host->target->settings;
     if (connect_config_resolve(set->settings, args->id, &set->endpoint, &q->error) != NULL) {
-        action_rest_query(q, "GET", "/connectors?expand=status&expand=info", NULL, read_listing,
-                          NULL);
+        action_rest_query(q, "GET", CONNECT_LISTING_PATH, NULL, read_listing, NULL);
     }
 }
 
@@ -181,9 +180,8 @@ static void send_next(struct admin_request *r, const struct action *a)
 }
 
 /* Keeps a refusal for advance(). The engine sees a success if any request was accepted. */
-static void read_response(struct admin_request *r, const struct rest_response *body)
+static void read_response(struct admin_request *r, const struct rest_response *response)
 {
-    const struct rest_response *response = body;
     const struct action *a = *(const struct action *const *)r->data;
     const struct connector_set *set = a->spec.queried;
     const struct action_row *row = &a->plan.rows[r->result_count++];

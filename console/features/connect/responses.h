@@ -5,6 +5,8 @@
 #include "console/features/connect/connector_secrets.h"
 #include "console/features/connect/facts.h"
 
+#define CONNECT_LISTING_PATH "/connectors?expand=status&expand=info"
+
 enum {
     CONNECT_MAX_CONNECTORS = 5000, /* Of one cluster, like the next two. */
     CONNECT_MAX_BYTES = 16 << 20,
@@ -13,7 +15,7 @@ enum {
 
 struct connect_listing {
     const char *cluster;
-    json_t *body;          /* Of GET /connectors?expand=status&expand=info. It holds secrets. */
+    json_t *body;          /* Of CONNECT_LISTING_PATH. It holds secrets. */
     const char *described; /* The connector whose config and whole traces to keep, or NULL. */
     json_t *types;         /* As in struct connector_secrets. */
 };

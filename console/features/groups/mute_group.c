@@ -56,15 +56,10 @@ static int run(const struct options *o, bool muted)
 {
     const struct model *m = NULL;
     struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
-    char why[ONCE_ERROR_BYTES];
     char message[TEXT_MAX] = "";
-    int status = poll_snapshot_once(o, &scope, NULL, &m, why);
+    int status = poll_once_or_report(o, &scope, NULL, &m);
     if (status != 0) {
         return status;
-    }
-    if (m == NULL) {
-        PRINT_ERROR("%s", why);
-        return NOT_FOUND;
     }
     status = set_muted(m, o->words[0], muted, message);
     model_unref(m);
