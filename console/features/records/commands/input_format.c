@@ -22,7 +22,7 @@ static bool has_suffix(struct wire_bytes text, const char *suffix)
 
 static bool contains(struct wire_bytes text, const char *part)
 {
-    return memmem(text.data, (size_t)text.size, part, strlen(part)) != NULL;
+    return bytes_contain(text, message_text_bytes(part));
 }
 
 /* Removes any of `characters` from both ends. */

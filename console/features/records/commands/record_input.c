@@ -24,15 +24,9 @@ static json_t *get_field(const json_t *object, const char *name)
     return json_is_null(value) ? NULL : value;
 }
 
-static bool has_text(const json_t *value, const char *text)
-{
-    return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
-}
-
 static bool check_fields(json_t *object, const char *known, struct err_text *error)
 {
-    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
-        const char *name = json_object_iter_key(at);
+    JSON_FOR_EACH_KEY(name, object) {
         if (!command_list_contains(known, name)) {
             return ERR_FAIL(error, false, "unknown field \"%.80s\"", name);
         }
@@ -55,15 +49,12 @@ static bool parse_bytes(const json_t *object, const char *name, struct arena *ar
                         name);
     } else if (hex == NULL) {
         *out = (struct wire_bytes){arena_dup(arena, data, size + 1), (int32_t)size};
-    } else if (size % 2 != 0 || strspn(data, "0123456789abcdefABCDEF") != size) {
-        return ERR_FAIL(error, false, "\"%s_hex\" must consist of pairs of hexadecimal digits",
-                        name);
     } else {
-        uint8_t *bytes = arena_alloc(arena, size / 2 + 1);
-        for (size_t i = 0; i < size; i += 2) {
-            bytes[i / 2] = (uint8_t)strtol((char[]){data[i], data[i + 1], '\0'}, NULL, 16);
+        *out = bytes_parse_hex(arena, data);
+        if (out->size < 0 || strlen(data) != size) {
+            return ERR_FAIL(error, false, "\"%s_hex\" must consist of pairs of hexadecimal digits",
+                            name);
         }
-        *out = (struct wire_bytes){bytes, (int32_t)(size / 2)};
     }
     return true;
 }
@@ -150,14 +141,14 @@ static bool parse_record(json_t *object, struct arena *arena, struct message *m,
                         : json_object_get(object, "timestamp_ms") != NULL ? -1
                                                                           : clock_ms(),
         .codec = BATCH_ZSTD};
-    while (m->codec != BATCH_NONE && !has_text(codec, message_codec_name(m))) {
+    while (m->codec != BATCH_NONE && !str_equal(json_string_value(codec), message_codec_name(m))) {
         m->codec--;
     }
     if (!is_absent_or_count(partition, INT32_MAX) || !is_absent_or_count(timestamp, INT64_MAX)) {
         err_set(error, "\"partition\" and \"timestamp_ms\" must be non-negative integers or null");
     } else if (codec != NULL && m->codec == BATCH_NONE) {
         err_set(error, "\"compression\" must be gzip, snappy, lz4, zstd or null");
-    } else if (transaction != NULL && !has_text(transaction, "committed")) {
+    } else if (transaction != NULL && !str_equal(json_string_value(transaction), "committed")) {
         err_set(error, "the record's transaction was not committed; use topic consume --committed");
     } else {
         return check_fields(object, RECORD_FIELDS, error) &&

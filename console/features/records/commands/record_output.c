@@ -37,11 +37,6 @@ static const char *headers_text(struct record_output *out, const struct message 
     return (char *)out->text.data;
 }
 
-static void add_text(struct record_output *out, const char *text)
-{
-    bytes_append(&out->line, text, strlen(text));
-}
-
 static void add_spaces(struct record_output *out, int count)
 {
     memset(bytes_extend(&out->line, (size_t)count), ' ', (size_t)count);
@@ -56,12 +51,14 @@ static void write_line(struct record_output *out)
 
 static void begin_json_item(struct record_output *out, bool starts_record)
 {
-    add_text(out, !out->json_array ? "" : out->count == 0 && starts_record ? "[\n" : ",\n");
+    if (out->json_array) {
+        bytes_append_text(&out->line, out->count == 0 && starts_record ? "[\n" : ",\n");
+    }
 }
 
 static void end_json_item(struct record_output *out)
 {
-    add_text(out, out->json_array ? "" : "\n");
+    bytes_append_text(&out->line, out->json_array ? "" : "\n");
     write_line(out);
 }
 
@@ -106,14 +103,14 @@ static void print_csv(struct record_output *out, const struct message *m)
 /* Adds a cell of a table's row, with `padding` and the gap before the next column. */
 static void add_cell(struct record_output *out, const char *text, int padding)
 {
-    add_text(out, text);
+    bytes_append_text(&out->line, text);
     add_spaces(out, MAX(padding, 0) + GAP_CELLS);
 }
 
 static void add_topic_cell(struct record_output *out, const char *text)
 {
     int cells = MAX(out->topic_cells, (int)strlen("topic")) + GAP_CELLS;
-    add_text(out, text);
+    bytes_append_text(&out->line, text);
     add_spaces(out, MAX(cells - (int)strlen(text), 0));
 }
 
@@ -150,7 +147,7 @@ static void add_row_headings(struct record_output *out, const struct message *fi
         out->type_cells = MIN(MAX(first->value.type.size, (int)strlen("type")), MAX_PADDED_CELLS);
         add_cell(out, "type", out->type_cells - (int)strlen("type"));
     }
-    add_text(out, "value\n");
+    bytes_append_text(&out->line, "value\n");
 }
 
 static void print_row(struct record_output *out, const struct message *m)
@@ -178,13 +175,13 @@ static void print_row(struct record_output *out, const struct message *m)
     if (m->is_marker) {
         bytes_printf(&out->line, "(%s)", message_marker_name(m));
     } else {
-        add_text(out, format_value(out, m));
+        bytes_append_text(&out->line, format_value(out, m));
     }
     if (m->header_count > 0) {
-        add_text(out, "  headers: ");
-        add_text(out, headers_text(out, m));
+        bytes_append_text(&out->line, "  headers: ");
+        bytes_append_text(&out->line, headers_text(out, m));
     }
-    add_text(out, "\n");
+    bytes_append_text(&out->line, "\n");
     write_line(out);
 }
 
@@ -353,7 +350,7 @@ static void print_chosen_json(struct record_output *out, const struct message *m
         add_json_cell(read_cell(out, i, m, &buffer), &object);
     }
     bytes_printf(&object, "}");
-    print_json_result(out, (struct wire_bytes){object.data, (int32_t)object.size}, true);
+    print_json_result(out, bytes_view(&object), true);
 }
 
 bool record_output_marks_transactions(const struct record_output *out, bool has_jq)

@@ -106,8 +106,7 @@ static bool compare_schemas(const struct schema_match *match, const struct schem
                         "copies the records unchecked",
                         label, cause.text);
     }
-    if (e == ERR_NONE && original.size == other.size &&
-        memcmp(original.data, other.data, other.size) == 0) {
+    if (e == ERR_NONE && bytes_equal(bytes_view(&original), bytes_view(&other))) {
         return true;
     }
     return ERR_FAIL(error, false,

@@ -181,9 +181,8 @@ static void add_line(struct produce *p, struct wire_bytes line)
 {
     const struct record_options *r = record_options_of(p->options);
     bool is_blank = ARRAY_ALL(c, line.data, line.size, *c == ' ' || *c == '\t');
-    bool lacks_separator =
-        is_blank && r->key_separator != NULL &&
-        memmem(line.data, (size_t)line.size, r->key_separator, strlen(r->key_separator)) == NULL;
+    bool lacks_separator = is_blank && r->key_separator != NULL &&
+                           !bytes_contain(line, message_text_bytes(r->key_separator));
     if (!lacks_separator && !(is_blank && r->value_schema != NULL)) {
         add_record(p, line);
     }

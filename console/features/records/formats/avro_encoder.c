@@ -180,7 +180,7 @@ static bool encode_binary(struct encoder *e, const struct avro_type *type, const
     /* See decode_top_level_bytes() in avro_json.c. */
     bool is_unframed = type->kind == AVRO_BYTES && e->depth == 1 &&
                        (type->logical != AVRO_BIG_DECIMAL || json_is_string(value));
-    struct wire_bytes content = {data.bytes.data, (int32_t)data.bytes.size};
+    struct wire_bytes content = bytes_view(&data.bytes);
     struct err_text cause;
     if (e->validates && !avro_logical_check_bytes(type, content, &cause) &&
         !(is_unframed && json_is_string(value) && avro_json_remove_length(&content) &&

@@ -30,11 +30,6 @@ static bool require(struct decoder *d, bool condition, enum err error, const cha
     return d->in.error == ERR_NONE;
 }
 
-static void put(struct decoder *d, const char *text)
-{
-    bytes_append(d->out, text, strlen(text));
-}
-
 static struct wire_bytes read_bytes(struct decoder *d, int64_t size)
 {
     if (!require(d, size >= 0 && (uint64_t)size <= wire_in_left(&d->in), ERR_TRUNCATED,
@@ -78,7 +73,7 @@ static void decode_boolean(struct decoder *d)
 {
     int8_t value = wire_get_i8(&d->in);
     require(d, value == 0 || value == 1, ERR_CORRUPT, "a boolean is neither 0 nor 1");
-    put(d, value == 1 ? "true" : "false");
+    bytes_append_text(d->out, value == 1 ? "true" : "false");
 }
 
 static void decode_integer(struct decoder *d, const struct avro_type *type)
@@ -124,37 +119,37 @@ static void decode_collection(struct decoder *d, const struct avro_type *type, i
 {
     bool is_map = type->kind == AVRO_MAP;
     const char *separator = "";
-    put(d, is_map ? "{" : "[");
+    bytes_append_text(d->out, is_map ? "{" : "[");
     for (int64_t count; d->in.error == ERR_NONE && (count = wire_get_varint(&d->in)) != 0;) {
         if (count < 0) {
             wire_get_varint(&d->in); /* A negative count is followed by the block's size. */
         }
         for (; count != 0 && d->in.error == ERR_NONE; count += count < 0 ? 1 : -1) {
-            put(d, separator);
+            bytes_append_text(d->out, separator);
             separator = ",";
             if (is_map) {
                 put_string(d, read_bytes(d, wire_get_varint(&d->in)));
-                put(d, ":");
+                bytes_append_text(d->out, ":");
             }
             decode(d, type->children[0], depth + 1);
         }
     }
-    put(d, is_map ? "}" : "]");
+    bytes_append_text(d->out, is_map ? "}" : "]");
 }
 
 static void decode_record(struct decoder *d, const struct avro_type *type, int depth)
 {
-    put(d, "{");
+    bytes_append_text(d->out, "{");
     for (int32_t i = 0; i < type->count && d->in.error == ERR_NONE; i++) {
-        put(d, i == 0 ? "" : ",");
+        bytes_append_text(d->out, i == 0 ? "" : ",");
         put_string(d, message_text_bytes(type->names[i]));
-        put(d, ":");
+        bytes_append_text(d->out, ":");
         decode(d, type->children[i], depth + 1);
         if (d->in.error != ERR_NONE && d->failed_field == NULL) {
             d->failed_field = type->names[i];
         }
     }
-    put(d, "}");
+    bytes_append_text(d->out, "}");
 }
 
 static bool may_be_object(const struct avro_type *type)
@@ -199,12 +194,12 @@ static void decode_choice(struct decoder *d, const struct avro_type *type, int d
     bool is_named = branch->kind != AVRO_NULL &&
                     (avro_schema_is_choice(type) || resembles_named_branch(d, branch));
     if (is_named) {
-        put(d, "{");
+        bytes_append_text(d->out, "{");
         put_string(d, message_text_bytes(branch->name));
-        put(d, ":");
+        bytes_append_text(d->out, ":");
     }
     decode(d, branch, depth + 1);
-    put(d, is_named ? "}" : "");
+    bytes_append_text(d->out, is_named ? "}" : "");
 }
 
 static void decode(struct decoder *d, const struct avro_type *type, int depth)
@@ -215,7 +210,7 @@ static void decode(struct decoder *d, const struct avro_type *type, int depth)
     }
     switch (type->kind) {
     case AVRO_NULL:
-        put(d, "null");
+        bytes_append_text(d->out, "null");
         break;
     case AVRO_BOOLEAN:
         decode_boolean(d);

@@ -159,14 +159,9 @@ bool json_input_string(const struct json_input *in, const json_t *value, struct 
 
 bool json_input_hex(const struct json_input *in, const char *text, struct wire_bytes *out)
 {
-    size_t size = text != NULL ? strlen(text) / 2 : 0;
-    uint8_t *bytes = arena_alloc(in->arena, size + 1);
-    bool valid = size > 0 && starts_with(text, "0x") &&
-                 strspn(text + 2, DIGITS "abcdefABCDEF") == 2 * size - 2 &&
-                 text[2 * size] == '\0' &&
-                 OPENSSL_hexstr2buf_ex(bytes, size, &size, text + 2, '\0');
-    *out = (struct wire_bytes){bytes, (int32_t)size};
-    return json_input_expect(in, valid, "bytes such as \"0x1f00\"");
+    bool has_prefix = text != NULL && starts_with(text, "0x");
+    *out = bytes_parse_hex(in->arena, has_prefix ? text + strlen("0x") : "");
+    return json_input_expect(in, has_prefix && out->size >= 0, "bytes such as \"0x1f00\"");
 }
 
 const char *json_input_fraction(const char *text, int digits, int64_t *fraction)

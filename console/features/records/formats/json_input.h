@@ -5,9 +5,9 @@
  * They return false, and set `error`, if a value does not have the expected form. */
 #pragma once
 
-#include "common/wire/wire.h"
 #include "console/base/json_strings.h"
 #include "console/features/records/formats/avro_schema.h"
+#include "console/features/records/formats/bytes.h"
 
 enum { JSON_INPUT_ANY_SCALE = INT32_MIN };
 

@@ -161,7 +161,7 @@ static json_t *parse_documents(struct json_input *in, const struct schema_source
         bytes_printf(&all, "%c%s", all.size == 0 ? '[' : ',', file->text);
     }
     bytes_printf(&all, "]");
-    return json_input_parse(in, (struct wire_bytes){all.data, (int32_t)all.size});
+    return json_input_parse(in, bytes_view(&all));
 }
 
 struct json_schema *json_schema_parse(const struct schema_source *source, struct err_text *error)

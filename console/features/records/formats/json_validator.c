@@ -158,7 +158,7 @@ static bool is_equal(struct validator *v, json_t *constant, const struct bytes *
 {
     LOCAL_BYTES(text);
     append_canonical(v, &v->schema->input, constant, &text);
-    return text.size == canonical->size && memcmp(text.data, canonical->data, text.size) == 0;
+    return bytes_equal(bytes_view(&text), bytes_view(canonical));
 }
 
 static bool check_enum(struct validator *v, const struct rule *r)

@@ -162,7 +162,7 @@ static bool put_map(struct encoder *e, const struct protobuf_field *field, json_
         }
         protobuf_field_append(&parts[0], &values[0], 1, &entry);
         protobuf_field_append(&parts[1], &values[1], 1, &entry);
-        put_single(field, (struct protobuf_value){.bytes = {entry.data, (int32_t)entry.size}}, out);
+        put_single(field, (struct protobuf_value){.bytes = bytes_view(&entry)}, out);
     }
     return json_input_expect(&e->in, json_is_object(json), "an object");
 }
@@ -255,8 +255,7 @@ static bool check_time(struct encoder *e, const struct protobuf_type *type,
     struct protobuf_memory memory = {.max_bytes = 1 << 20};
     struct protobuf_message m;
     bool valid =
-        protobuf_message_parse(type, (struct wire_bytes){data->data, (int32_t)data->size}, &memory,
-                               &m) &&
+        protobuf_message_parse(type, bytes_view(data), &memory, &m) &&
         protobuf_json_is_valid_time(form, protobuf_message_get(&m, &type->fields[0], 0).integer,
                                     protobuf_message_get(&m, &type->fields[1], 0).integer);
     arena_free(&memory.arena);
@@ -285,7 +284,7 @@ static bool put_field_mask(struct encoder *e, const struct protobuf_field *paths
             bytes_printf(&path, "%s%c", is_word ? "_" : "",
                          is_word ? tolower((uint8_t)*text) : *text);
         }
-        put_single(paths, (struct protobuf_value){.bytes = {path.data, (int32_t)path.size}}, out);
+        put_single(paths, (struct protobuf_value){.bytes = bytes_view(&path)}, out);
     }
     return true;
 }

@@ -34,18 +34,11 @@ struct compiled {
     struct bytes descriptors; /* A FileDescriptorSet of the files that need no compiling. */
 };
 
-static struct wire_bytes contents(const struct bytes *b)
+/* Field 1 is the name in a FileDescriptorProto, and a file in a FileDescriptorSet. */
+static void put_field_1(struct bytes *out, struct wire_bytes data)
 {
-    return (struct wire_bytes){b->data, (int32_t)b->size};
-}
-
-static void put_field_1(struct bytes *out, const void *data, size_t size)
-{
-    struct wire_out field = {.bytes = *out};
-    wire_put_i8(&field, LENGTH_DELIMITED_FIELD_1);
-    wire_put_uvarint(&field, size);
-    wire_put_raw(&field, data, size);
-    *out = field.bytes;
+    static const struct protobuf_field field = {.number = 1, .kind = PROTOBUF_BYTES};
+    protobuf_field_append(&field, &(struct protobuf_value){.bytes = data}, 1, out);
 }
 
 /* Text that declares anything has characters that base64 lacks. */
@@ -62,8 +55,8 @@ static bool add_descriptor(struct bytes *set, const char *name, const char *base
     if (!base64_append_decoded(&file, base64)) {
         return false;
     }
-    put_field_1(&file, name, strlen(name));
-    put_field_1(set, file.data, file.size);
+    put_field_1(&file, message_text_bytes(name));
+    put_field_1(set, bytes_view(&file));
     return true;
 }
 
@@ -80,7 +73,7 @@ static enum err finish(struct compiled *c, bool keeps_descriptors, int64_t now_m
         RELEASE_AND_NULL(protoc_free, c->protoc);
     }
     c->pool = protobuf_pool_new();
-    bool valid = protobuf_pool_add_set(c->pool, contents(&c->descriptors), error) &&
+    bool valid = protobuf_pool_add_set(c->pool, bytes_view(&c->descriptors), error) &&
                  protobuf_pool_link(c->pool, error);
     bytes_free(&c->descriptors);
     return valid ? ERR_NONE : ERR_INVALID;
@@ -101,7 +94,7 @@ static bool start_source(struct compiled *c, const struct schema_source *source,
                             "%.100s is neither .proto text nor a descriptor in base64", name);
         }
     }
-    input.descriptors = contents(&c->descriptors);
+    input.descriptors = bytes_view(&c->descriptors);
     return input.text_count == 0 || (c->protoc = protoc_start(&input, now_ms, error)) != NULL;
 }
 
@@ -206,7 +199,7 @@ static bool start_files(struct compiled *c, struct setting_list files, struct se
             return false;
         }
     }
-    input.descriptors = contents(&c->descriptors);
+    input.descriptors = bytes_view(&c->descriptors);
     return input.file_count == 0 || (c->protoc = protoc_start(&input, now_ms, error)) != NULL;
 }
 

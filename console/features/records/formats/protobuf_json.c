@@ -48,16 +48,11 @@ static bool has_room(struct decoder *d, const struct protobuf_type *type)
                    type, "the decoded message is too large");
 }
 
-static void put(struct decoder *d, const char *text)
-{
-    bytes_append(d->out, text, strlen(text));
-}
-
 /* Starts the next member of an object or an array. */
 static void separate(struct decoder *d)
 {
     uint8_t previous = d->out->data[d->out->size - 1];
-    put(d, previous == '{' || previous == '[' ? "" : ",");
+    bytes_append_text(d->out, previous == '{' || previous == '[' ? "" : ",");
 }
 
 static bool parse(struct decoder *d, const struct protobuf_type *type, struct wire_bytes data,
@@ -99,7 +94,7 @@ static void put_string(struct decoder *d, struct wire_bytes text)
 static void put_real(struct decoder *d, double value, bool single)
 {
     if (value == 0 && signbit(value)) {
-        put(d, "-0.0");
+        bytes_append_text(d->out, "-0.0");
     } else {
         json_text_add_real(d->out, value, single && fabs(value) != (double)FLT_MAX);
     }
@@ -132,15 +127,15 @@ static void put_value(struct decoder *d, const struct protobuf_field *field,
         bytes_printf(d->out, "%" PRIu64, value.natural);
         break;
     case PROTOBUF_BOOL:
-        put(d, value.integer != 0 ? "true" : "false");
+        bytes_append_text(d->out, value.integer != 0 ? "true" : "false");
         break;
     case PROTOBUF_STRING:
         put_string(d, value.bytes);
         break;
     case PROTOBUF_BYTES:
-        put(d, "\"");
+        bytes_append_text(d->out, "\"");
         base64_append(d->out, value.bytes.data, (size_t)value.bytes.size);
-        put(d, "\"");
+        bytes_append_text(d->out, "\"");
         break;
     case PROTOBUF_ENUM:
         put_enum(d, field->type, (int32_t)value.integer);
@@ -162,7 +157,7 @@ static void put_map_entry(struct decoder *d, const struct protobuf_type *type,
     if (parse(d, type, data, &entry)) {
         omit_unknown(d, &entry);
         const char *quote = type->fields[0].kind == PROTOBUF_STRING ? "" : "\"";
-        put(d, quote);
+        bytes_append_text(d->out, quote);
         put_value(d, &type->fields[0], value_of(&entry, 0));
         bytes_printf(d->out, "%s:", quote);
         put_value(d, &type->fields[1], value_of(&entry, 1));
@@ -177,7 +172,7 @@ static void put_field(struct decoder *d, const struct protobuf_message *m,
         return;
     }
     bool is_map = field->type != NULL && field->type->is_map_entry;
-    put(d, is_map ? "{" : "[");
+    bytes_append_text(d->out, is_map ? "{" : "[");
     for (size_t i = 0; i < protobuf_message_count(m, field) && has_room(d, m->type); i++) {
         separate(d);
         if (is_map) {
@@ -186,7 +181,7 @@ static void put_field(struct decoder *d, const struct protobuf_message *m,
             put_value(d, field, protobuf_message_get(m, field, i));
         }
     }
-    put(d, is_map ? "}" : "]");
+    bytes_append_text(d->out, is_map ? "}" : "]");
 }
 
 static void put_members(struct decoder *d, const struct protobuf_message *m)
@@ -197,7 +192,7 @@ static void put_members(struct decoder *d, const struct protobuf_message *m)
             separate(d);
             put_string(d,
                        message_text_bytes(field->is_name_taken ? field->json_name : field->name));
-            put(d, ":");
+            bytes_append_text(d->out, ":");
             put_field(d, m, field);
         }
     }
@@ -215,9 +210,9 @@ static void put_members(struct decoder *d, const struct protobuf_message *m)
         } else {
             put_value(d, &field, value);
         }
-        put(d, "}");
+        bytes_append_text(d->out, "}");
     }
-    put(d, count > 0 ? "]" : "");
+    bytes_append_text(d->out, count > 0 ? "]" : "");
 }
 
 /* Returns the digits, 3, 6 or 9, that the nanoseconds need, and scales them to those digits. */
@@ -268,7 +263,7 @@ static bool put_duration(struct decoder *d, const struct protobuf_message *m)
     if (fraction != 0) {
         bytes_printf(d->out, ".%0*" PRIdMAX, digits, imaxabs(fraction));
     }
-    put(d, "s\"");
+    bytes_append_text(d->out, "s\"");
     return true;
 }
 
@@ -302,15 +297,15 @@ static bool put_path(struct decoder *d, struct wire_bytes path)
 static bool put_field_mask(struct decoder *d, const struct protobuf_message *m)
 {
     size_t start = d->out->size;
-    put(d, "\"");
+    bytes_append_text(d->out, "\"");
     for (size_t i = 0; i < protobuf_message_count(m, m->type->fields); i++) {
-        put(d, i > 0 ? "," : "");
+        bytes_append_text(d->out, i > 0 ? "," : "");
         if (!put_path(d, protobuf_message_get(m, m->type->fields, i).bytes)) {
             d->out->size = start;
             return false;
         }
     }
-    put(d, "\"");
+    bytes_append_text(d->out, "\"");
     return true;
 }
 
@@ -330,7 +325,7 @@ static bool put_chosen_field(struct decoder *d, const struct protobuf_message *m
             return true;
         }
     }
-    put(d, "null");
+    bytes_append_text(d->out, "null");
     d->is_approximate |=
         protobuf_message_count(m, m->type->fields) == 0 || value_of(m, 0).integer != 0;
     return true;
@@ -382,7 +377,7 @@ static bool put_any(struct decoder *d, const struct protobuf_message *m)
 {
     struct wire_bytes url = value_of(m, 0).bytes;
     if (url.size == 0 && value_of(m, 1).bytes.size == 0) {
-        put(d, "{}");
+        bytes_append_text(d->out, "{}");
         return true;
     }
     int32_t name_at = url.size;
@@ -397,15 +392,15 @@ static bool put_any(struct decoder *d, const struct protobuf_message *m)
     if (type == NULL || !protobuf_message_parse(type, value_of(m, 1).bytes, &d->memory, &content)) {
         return false;
     }
-    put(d, "{\"@type\":");
+    bytes_append_text(d->out, "{\"@type\":");
     put_string(d, url);
     if (find_special_type(type) != NULL) {
-        put(d, ",\"value\":");
+        bytes_append_text(d->out, ",\"value\":");
         put_message(d, type, value_of(m, 1).bytes);
     } else {
         put_members(d, &content);
     }
-    put(d, "}");
+    bytes_append_text(d->out, "}");
     return true;
 }
 
@@ -421,9 +416,9 @@ static void put_message(struct decoder *d, const struct protobuf_type *type, str
     if (special != NULL && special->put(d, &m)) {
         omit_unknown(d, &m);
     } else {
-        put(d, "{");
+        bytes_append_text(d->out, "{");
         put_members(d, &m);
-        put(d, "}");
+        bytes_append_text(d->out, "}");
     }
     d->depth--;
 }

@@ -410,7 +410,7 @@ enum err record_decoder_decode(struct record_decoder *d, struct message *m, enum
     field->prefix_size = field->raw.size - l.data.payload.size + measure_framing(&l);
     field->schema_id = l.name.id;
     field->schema_guid = l.name.guid;
-    field->decoded = (struct wire_bytes){json->data, (int32_t)json->size};
+    field->decoded = bytes_view(json);
     field->type = find_type(l.schema, &l.data);
     field->is_approximate = is_approximate;
     return ERR_NONE;
@@ -512,8 +512,7 @@ static enum err check_type(const struct lookup *l, const struct message_field *f
     int32_t id_size = field->raw.size - l->data.payload.size;
     data.payload = (struct wire_bytes){encoded.data + id_size, encoded.size - id_size};
     struct wire_bytes type = find_type(l->schema, &data);
-    if (field->type.size == 0 || (type.size == field->type.size &&
-                                  memcmp(type.data, field->type.data, (size_t)type.size) == 0)) {
+    if (field->type.size == 0 || bytes_equal(type, field->type)) {
         return ERR_NONE;
     }
     return ERR_FAIL(error, ERR_INVALID,
@@ -597,7 +596,7 @@ static bool is_unedited(struct record_decoder *d, struct message m, enum message
         return false;
     }
     record_format_indent(field_of(&m, part)->decoded, &decoded);
-    return given.size == decoded.size && memcmp(given.data, decoded.data, given.size) == 0;
+    return bytes_equal(bytes_view(&given), bytes_view(&decoded));
 }
 
 /* Keeps the original bytes of a field whose JSON would encode to another value. For example, 19.90

@@ -207,8 +207,7 @@ static jv part_value(const struct jq_program *p, const struct record_parts *r, i
     }
     LOCAL_BYTES(text);
     jq_numbers_rewrite(&p->numbers, r->texts[part], as_strings, &text);
-    jv value = parse_json((struct wire_bytes){text.data, (int32_t)text.size});
-    return with_doubles(value);
+    return with_doubles(parse_json(bytes_view(&text)));
 }
 
 static jv build_input(const struct jq_program *p, const struct record_parts *r, bool as_strings)
@@ -308,8 +307,7 @@ static bool ignores_wide_numbers(struct jq_program *p, const struct record_parts
     struct bytes *second = &p->second_output;
     return evaluate(p, build_input(p, r, false), "\"", first, NULL) ==
                evaluate(p, build_input(p, r, true), "\"", second, NULL) &&
-           first->size == second->size &&
-           (first->size == 0 || memcmp(first->data, second->data, first->size) == 0);
+           bytes_equal(bytes_view(first), bytes_view(second));
 }
 
 /* Fills p->numbers. Returns a number whose rounding may change the result, or NULL. */
@@ -365,7 +363,7 @@ void jq_program_run(struct jq_program *p, const struct jq_request *request, cons
         }
         result->outcome = evaluate(p, build_input(p, &r, false), "", &p->output, &result->reason);
         result->is_inexact = result->is_inexact && result->outcome != JQ_ERROR;
-        result->projection = (struct wire_bytes){p->output.data, (int32_t)p->output.size};
+        result->projection = bytes_view(&p->output);
     }
     for (int part = 0; part < JQ_PART_COUNT; part++) {
         jv_free(r.values[part]);

@@ -4,6 +4,7 @@
 
 #include "common/wire/batch.h"
 #include "console/base/sentinels.h"
+#include "console/features/records/formats/bytes.h"
 
 enum { MESSAGE_GUID_BYTES = 37 };
 

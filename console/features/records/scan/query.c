@@ -57,22 +57,6 @@ void query_seek(struct query *q, struct position from)
     q->follow = from.kind == POSITION_BEFORE_END;
 }
 
-/* `text` must be null or NUL-terminated. */
-static struct wire_bytes parse_hex(struct arena *arena, struct wire_bytes text)
-{
-    const char *s = (const char *)text.data;
-    if (text.size < 4 || text.size % 2 != 0 || strncmp(s, "0x", 2) != 0 ||
-        s[2 + strspn(s + 2, "0123456789abcdefABCDEF")] != '\0') {
-        return message_text_bytes(NULL);
-    }
-    int32_t size = text.size / 2 - 1;
-    uint8_t *data = arena_alloc(arena, (size_t)size);
-    for (int32_t i = 0; i < size; i++) {
-        data[i] = (uint8_t)strtol((char[]){s[2 * i + 2], s[2 * i + 3], '\0'}, NULL, 16);
-    }
-    return (struct wire_bytes){data, size};
-}
-
 static void add_term(struct query *q, const char *name, const char *value)
 {
     struct query_term *term = &q->terms[q->term_count++];
@@ -86,7 +70,9 @@ static void add_term(struct query *q, const char *name, const char *value)
         term->header_name = header.key;
         term->text = header.value;
     }
-    term->binary = parse_hex(&q->arena, term->text);
+    const char *text = (const char *)term->text.data;
+    bool is_hex = term->text.size > 2 && starts_with(text, "0x");
+    term->binary = is_hex ? bytes_parse_hex(&q->arena, text + 2) : message_text_bytes(NULL);
 }
 
 bool query_set(struct query *q, const char *name, const char *value, int64_t now_ms,
@@ -210,24 +196,11 @@ bool query_omits(const struct query *q, const struct message *m)
     return q->committed_only && message_is_dirty(m);
 }
 
-static bool equals(struct wire_bytes a, struct wire_bytes b)
-{
-    return a.size == b.size && a.size >= 0 &&
-           (a.size == 0 || memcmp(a.data, b.data, (size_t)a.size) == 0);
-}
-
-static bool contains(struct wire_bytes data, struct wire_bytes part)
-{
-    return part.size >= 0 && data.size >= part.size &&
-           (part.size == 0 ||
-            memmem(data.data, (size_t)data.size, part.data, (size_t)part.size) != NULL);
-}
-
 static bool bytes_match(const struct query_term *term, struct wire_bytes data)
 {
     return term->kind == TERM_KEY || term->kind == TERM_HEADER
-               ? equals(data, term->text) || equals(data, term->binary)
-               : contains(data, term->text) || contains(data, term->binary);
+               ? bytes_equal(data, term->text) || bytes_equal(data, term->binary)
+               : bytes_contain(data, term->text) || bytes_contain(data, term->binary);
 }
 
 static bool field_matches(const struct query_term *term, const struct message_field *field)
@@ -240,8 +213,8 @@ static bool field_matches(const struct query_term *term, const struct message_fi
             return true;
         }
     }
-    return bytes_match(term, field->raw) ||
-           (term->kind != TERM_KEY && field->type.size > 0 && contains(field->type, term->text));
+    return bytes_match(term, field->raw) || (term->kind != TERM_KEY && field->type.size > 0 &&
+                                             bytes_contain(field->type, term->text));
 }
 
 static bool header_matches(const struct query_term *term, const struct record_header *header)

@@ -138,7 +138,7 @@ struct record_columns record_columns_suggest(const struct message *m, size_t max
         .rest = record_columns_remove_branch(message_shown_value(m), m->value.type)};
     while (columns.count < RECORD_MAX_COLUMNS && json_members_next(&member) &&
            json_members_unquote(member.name, &name)) {
-        suggest(&columns, "value.", (struct wire_bytes){name.data, (int32_t)name.size}, &max_bytes);
+        suggest(&columns, "value.", bytes_view(&name), &max_bytes);
     }
     if (!record_columns_include(&columns, RECORD_COLUMN_VALUE_FIELD)) {
         suggest(&columns, "value", none, &max_bytes);

@@ -13,15 +13,10 @@ static void begin_member(struct bytes *out, const char *name, const char *suffix
     at[1] = ':';
 }
 
-static void add_literal(struct bytes *out, const char *literal)
-{
-    bytes_append(out, literal, strlen(literal));
-}
-
 static void add_null_if_negative(struct bytes *out, int64_t number)
 {
     if (number < 0) {
-        add_literal(out, "null");
+        bytes_append_text(out, "null");
     } else {
         record_format_integer(number, 0, out);
     }
@@ -30,7 +25,7 @@ static void add_null_if_negative(struct bytes *out, int64_t number)
 static void add_string_or_null(struct bytes *out, const char *text)
 {
     if (text == NULL) {
-        add_literal(out, "null");
+        bytes_append_text(out, "null");
     } else {
         json_text_add_ascii_string(out, message_text_bytes(text));
     }
@@ -38,9 +33,9 @@ static void add_string_or_null(struct bytes *out, const char *text)
 
 static void add_hex(struct bytes *out, struct wire_bytes data)
 {
-    add_literal(out, "\"");
+    bytes_append_text(out, "\"");
     record_format_line(data, INT32_MAX, RECORD_FORMAT_HEX, out);
-    add_literal(out, "\"");
+    bytes_append_text(out, "\"");
 }
 
 /* Adds a key or a value as the member `name`, or as `name`_hex if it is not text. */
@@ -51,7 +46,7 @@ static void add_content(struct bytes *out, const char *name, struct wire_bytes d
         json_text_add_ascii_string(out, data);
         return;
     }
-    add_literal(out, "null");
+    bytes_append_text(out, "null");
     if (data.size >= 0) {
         begin_member(out, name, "_hex");
         add_hex(out, data);
@@ -63,13 +58,13 @@ static void add_field(struct bytes *out, const char *name, const struct message_
     add_content(out, name, message_field_content(field));
     if (field->decoded.size > 0) {
         begin_member(out, name, "_decoded");
-        add_literal(out, "true");
+        bytes_append_text(out, "true");
         begin_member(out, name, "_prefix_hex");
         add_hex(out, (struct wire_bytes){field->raw.data, field->prefix_size});
     }
     if (field->is_approximate) {
         begin_member(out, name, "_approximate");
-        add_literal(out, "true");
+        bytes_append_text(out, "true");
         begin_member(out, name, "_original_hex");
         add_hex(out, field->raw);
     }
@@ -89,19 +84,19 @@ static void add_field(struct bytes *out, const char *name, const struct message_
 
 static void add_headers(struct bytes *out, const struct message *m)
 {
-    add_literal(out, "[");
+    bytes_append_text(out, "[");
     FOR_EACH(header, m->headers, m->header_count) {
-        add_literal(out, header == m->headers ? "{" : ",{");
+        bytes_append_text(out, header == m->headers ? "{" : ",{");
         add_content(out, "key", message_header_name(header));
         add_content(out, "value", header->value);
-        add_literal(out, "}");
+        bytes_append_text(out, "}");
     }
-    add_literal(out, "]");
+    bytes_append_text(out, "]");
 }
 
 void record_json_append(struct bytes *out, const struct message *m, const char *topic)
 {
-    add_literal(out, "{");
+    bytes_append_text(out, "{");
     begin_member(out, "partition", "");
     add_null_if_negative(out, m->partition);
     begin_member(out, "offset", "");
@@ -124,5 +119,5 @@ void record_json_append(struct bytes *out, const struct message *m, const char *
         begin_member(out, "topic", "");
         add_string_or_null(out, topic);
     }
-    add_literal(out, "}");
+    bytes_append_text(out, "}");
 }

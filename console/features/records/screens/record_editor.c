@@ -168,11 +168,6 @@ static enum err wait_for_editor(struct record_editor *e, struct err_text *error)
     return ERR_BUSY;
 }
 
-static bool has_bytes(struct wire_bytes a, const uint8_t *data, int32_t size)
-{
-    return a.size == size && (size <= 0 || memcmp(a.data, data, (size_t)size) == 0);
-}
-
 /* Gives a decoded key or value its original bytes, or returns ERR_NOT_FOUND if it was changed.
  * Encoding could give other bytes, which compaction would take for another key. */
 static enum err restore_unchanged(struct record_editor *e, enum message_part part)
@@ -193,10 +188,10 @@ static enum err restore_unchanged(struct record_editor *e, enum message_part par
     }
     LOCAL_BYTES(indented);
     record_format_indent(before->decoded, &indented);
-    bool has_same_text = has_bytes(field->decoded, before->decoded.data, before->decoded.size) ||
-                         has_bytes(field->decoded, indented.data, (int32_t)indented.size);
+    bool has_same_text = bytes_equal(field->decoded, before->decoded) ||
+                         bytes_equal(field->decoded, bytes_view(&indented));
     if (!has_same_text || field->schema_id != before->schema_id ||
-        !has_bytes(field->raw, before->raw.data, before->prefix_size)) {
+        !bytes_equal(field->raw, (struct wire_bytes){before->raw.data, before->prefix_size})) {
         return ERR_NOT_FOUND;
     }
     struct wire_bytes text = field->decoded;
