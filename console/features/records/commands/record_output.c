@@ -5,6 +5,7 @@
 #include "console/features/records/formats/json_input.h"
 #include "console/features/records/formats/json_text.h"
 #include "console/features/records/scan/record_json.h"
+#include "console/features/records/formats/json_members.h"
 
 enum { MIN_KEY_CELLS = 8, MAX_KEY_CELLS = 40, MAX_PADDED_CELLS = 60, MAX_HELD_BYTES = 1 << 20 };
 enum { PARTITION_CELLS = 4, OFFSET_CELLS = 10, TIME_CELLS = 19, GAP_CELLS = 2 };
@@ -201,17 +202,10 @@ static void print_raw(struct record_output *out, const struct message *m)
 }
 
 /* Like jq --raw-output, this prints a string without its quotes. */
-static void print_raw_result(struct record_output *out, struct wire_bytes text)
+static void print_raw_result(struct record_output *out, struct wire_bytes json)
 {
-    json_auto_t *string = text.data[0] != '"'
-                              ? NULL
-                              : json_loadb((const char *)text.data, (size_t)text.size,
-                                           JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
-    if (string != NULL) {
-        text.data = (const uint8_t *)json_string_value(string);
-        text.size = (int32_t)json_string_length(string);
-    }
-    print_raw_field(out, text, "\n");
+    LOCAL_BYTES(text);
+    print_raw_field(out, json_members_unquote(json, &text) ? bytes_view(&text) : json, "\n");
 }
 
 /* The text is not parsed, because Jansson would round or refuse wide numbers. */
@@ -332,10 +326,8 @@ static void add_json_cell(struct record_cell cell, struct bytes *out)
         FOR_EACH(c, cell.data.data, cell.data.size) { /* Line breaks can only be white space. */
             bytes_append(out, c, *c != '\n' && *c != '\r');
         }
-    } else if (record_is_text(cell.data)) {
-        json_text_add_string(out, cell.data);
     } else {
-        json_text_add_hex(out, cell.data);
+        json_text_add_data(out, cell.data);
     }
 }
 

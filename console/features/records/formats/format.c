@@ -5,6 +5,8 @@
 #include "common/base/utf8.h"
 #include "console/base/text_format.h"
 
+#include "console/features/records/formats/json_members.h"
+
 /* The part of a key or value that is displayed. */
 struct prefix {
     const uint8_t *data;
@@ -87,17 +89,6 @@ static int32_t json_literal_size(const uint8_t *s, int32_t left)
     return ARRAY_ALL(c, s, size, strchr("0123456789+-.eE", *c) != NULL) ? size : 0;
 }
 
-/* Returns the length of the JSON string at `s` including quotes, or `left` if it is
- * unterminated. */
-static int32_t json_string_size(const uint8_t *s, int32_t left)
-{
-    int32_t i = 1;
-    while (i < left && s[i] != '"') {
-        i += s[i] == '\\' ? 2 : 1;
-    }
-    return i < left ? i + 1 : left;
-}
-
 /* Returns true for exactly one JSON object or array. Checking the first byte is not enough: a log
  * line can also start with a bracket, and must not be reformatted. */
 static bool is_json(struct prefix part)
@@ -123,7 +114,7 @@ static bool is_json(struct prefix part)
         } else if (c == ',' || c == ':') {
             after_value = false;
         } else {
-            used = c == '"' ? json_string_size(part.data + i, part.size - i)
+            used = c == '"' ? json_members_step((struct wire_bytes){part.data, part.size}, i)
                             : json_literal_size(part.data + i, part.size - i);
             /* If the data was truncated for display, tolerate an incomplete literal such as "fal"
              * at its end. */
@@ -177,48 +168,30 @@ static void new_line(struct bytes *out, int depth)
     bytes_printf(out, "\n%*s", 2 * (depth < MAX_DEPTH ? depth : MAX_DEPTH), "");
 }
 
-/* Pretty-prints JSON by changing only whitespace, preserving numbers, key order and duplicate
- * keys. */
-static void add_json(struct prefix part, struct bytes *out)
-{
-    int depth = 0;
-    bool quoted = false;
-    for (int32_t i = 0; i < part.size; i++) {
-        char c = (char)part.data[i];
-        if (quoted) {
-            bytes_append(out, &c, 1);
-            if (c == '\\' && i + 1 < part.size) {
-                bytes_append(out, &part.data[++i], 1);
-            }
-            quoted = c != '"';
-        } else if (c == '}' || c == ']') {
-            bool empty = out->size > 0 && (out->data[out->size - 1] == (c == '}' ? '{' : '['));
-            depth -= depth > 0;
-            if (!empty) {
-                new_line(out, depth);
-            }
-            bytes_append(out, &c, 1);
-        } else if (!isspace((unsigned char)c)) {
-            bool opened = out->size > 0 &&
-                          (out->data[out->size - 1] == '{' || out->data[out->size - 1] == '[');
-            if (opened) {
-                new_line(out, depth);
-            }
-            bytes_append(out, &c, 1);
-            depth += c == '{' || c == '[';
-            quoted = c == '"';
-            if (c == ',') {
-                new_line(out, depth);
-            } else if (c == ':') {
-                bytes_append(out, " ", 1);
-            }
-        }
-    }
-}
-
+/* Changes only white space, so numbers, the order of keys and duplicate keys stay. */
 void record_format_indent(struct wire_bytes json, struct bytes *out)
 {
-    add_json(prefix_of(json, INT32_MAX), out);
+    int depth = 0;
+    for (int32_t at = 0, size; at < json.size; at += size) {
+        uint8_t c = json.data[at];
+        uint8_t previous = out->size > 0 ? out->data[out->size - 1] : 0;
+        size = json_members_step(json, at);
+        if (isspace(c)) {
+            continue;
+        }
+        bool closes = c == '}' || c == ']';
+        depth -= closes && depth > 0;
+        if (closes ? previous != (c == '}' ? '{' : '[') : previous == '{' || previous == '[') {
+            new_line(out, depth);
+        }
+        bytes_append(out, json.data + at, (size_t)size);
+        depth += c == '{' || c == '[';
+        if (c == ',') {
+            new_line(out, depth);
+        } else if (c == ':') {
+            bytes_append_text(out, " ");
+        }
+    }
 }
 
 static void add_escaped(const uint8_t *data, int32_t size, bool multiline, struct bytes *out)
@@ -286,15 +259,14 @@ void record_format_full(struct wire_bytes data, int32_t max_bytes, enum record_f
                         struct bytes *out)
 {
     struct prefix part = prefix_of(data, max_bytes);
-    struct bytes indented = {0};
+    LOCAL_BYTES(indented);
     switch (resolve_format(part, format)) {
     case RECORD_FORMAT_HEX:
         add_hex(part, out);
         break;
     case RECORD_FORMAT_JSON:
-        add_json(part, &indented);
+        record_format_indent((struct wire_bytes){part.data, part.size}, &indented);
         add_escaped(indented.data, (int32_t)indented.size, true, out);
-        bytes_free(&indented);
         break;
     default:
         add_escaped(part.data, part.size, true, out);

@@ -6,6 +6,7 @@
 
 #include "console/base/json_document.h"
 #include "console/features/records/formats/avro_logical.h"
+#include "console/features/records/formats/json_members.h"
 
 #define DIGITS "0123456789"
 
@@ -34,17 +35,14 @@ json_t *json_input_parse(struct json_input *in, struct wire_bytes json)
     }
     json_decref(valid);
     LOCAL_BYTES(rewritten);
-    bool is_quoted = false;
     in->text = arena_printf(in->arena, "%.*s", (int)json.size, (const char *)json.data);
-    for (size_t at = 0, size; in->text[at] != '\0'; at += size) {
-        char c = in->text[at];
-        if (!is_quoted && strchr("-" DIGITS, c) != NULL) {
-            size = strspn(in->text + at, DIGITS "+-.eE");
-            bytes_printf(&rewritten, "%zu", at);
+    for (int32_t at = 0, size; at < json.size; at += size) {
+        if (strchr("-" DIGITS, in->text[at]) != NULL) {
+            size = (int32_t)strspn(in->text + at, DIGITS "+-.eE");
+            bytes_printf(&rewritten, "%" PRId32, at);
         } else {
-            size = c == '\\' ? 2 : 1;
-            is_quoted = is_quoted != (c == '"');
-            bytes_append(&rewritten, in->text + at, size);
+            size = json_members_step(json, at);
+            bytes_append(&rewritten, in->text + at, (size_t)size);
         }
     }
     return json_loadb((const char *)rewritten.data, rewritten.size, FLAGS, NULL);

@@ -25,24 +25,30 @@ static bool take_character(struct wire_bytes *text, char c)
     return is_next;
 }
 
+int32_t json_members_step(struct wire_bytes json, int32_t at)
+{
+    if (json.data[at] != '"') {
+        return 1;
+    }
+    int32_t end = at + 1;
+    while (end < json.size && json.data[end] != '"') {
+        end += json.data[end] == '\\' ? 2 : 1;
+    }
+    return MIN(end + 1, json.size) - at;
+}
+
 /* Returns false if there is no value, or if it is cut short. */
 static bool take_value(struct wire_bytes *text, struct wire_bytes *value)
 {
     int32_t size = 0;
     int32_t depth = 0;
-    bool is_quoted = false;
     skip_space(text);
-    for (; size < text->size; size++) {
+    for (; size < text->size; size += json_members_step(*text, size)) {
         uint8_t c = text->data[size];
-        if (is_quoted) {
-            size += c == '\\';
-            is_quoted = c != '"';
-        } else if (depth == 0 && (c == ',' || c == ':' || c == '}' || c == ']' || isspace(c))) {
+        if (depth == 0 && (c == ',' || c == ':' || c == '}' || c == ']' || isspace(c))) {
             break;
-        } else {
-            is_quoted = c == '"';
-            depth += (c == '{' || c == '[') - (c == '}' || c == ']');
         }
+        depth += (c == '{' || c == '[') - (c == '}' || c == ']');
     }
     /* A member is followed at least by its container's bracket. */
     if (size == 0 || size >= text->size) {

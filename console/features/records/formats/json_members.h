@@ -17,9 +17,11 @@ struct json_members {
 /* Reads the next member. Returns false at the end, and for any other kind of value. */
 bool json_members_next(struct json_members *m);
 /* Returns the value at a path such as "lines.0.sku", or null bytes. A name may itself have dots,
- * and
- * "_" in the path also matches a space. */
+ * and "_" in the path also matches a space. */
 struct wire_bytes json_members_find(struct wire_bytes json, const char *path);
 /* Replaces the contents of `out` with the text of a JSON string. Returns false for another value.
  */
 bool json_members_unquote(struct wire_bytes json, struct bytes *out);
+/* Returns the size of the string at json.data[at], with its quotes, or 1 if no string starts there.
+ * An unterminated string takes the rest. A scan in these steps never looks inside a string. */
+int32_t json_members_step(struct wire_bytes json, int32_t at);

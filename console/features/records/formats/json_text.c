@@ -4,6 +4,7 @@
 
 #include "common/base/utf8.h"
 #include "console/features/records/formats/format.h"
+#include "console/features/records/formats/json_members.h"
 
 bool json_text_add_string(struct bytes *out, struct wire_bytes text)
 {
@@ -97,6 +98,17 @@ void json_text_add_hex(struct bytes *out, struct wire_bytes data)
     bytes_append(out, "\"", 1);
 }
 
+void json_text_add_data(struct bytes *out, struct wire_bytes data)
+{
+    if (data.size < 0) {
+        bytes_append_text(out, "null");
+    } else if (record_is_text(data)) {
+        json_text_add_string(out, data);
+    } else {
+        json_text_add_hex(out, data);
+    }
+}
+
 void json_text_add_real(struct bytes *out, double value, bool single)
 {
     char text[40];
@@ -113,13 +125,13 @@ void json_text_add_real(struct bytes *out, double value, bool single)
     bytes_printf(out, "%s", text);
 }
 
-/* Returns the size of the word for a non-finite number that starts at `at`, or 0. */
-static size_t non_finite_size(const uint8_t *at, size_t left)
+/* Returns the size of the word for a non-finite number that starts at json.data[at], or 0. */
+static int32_t non_finite_size(struct wire_bytes json, int32_t at)
 {
     static const char *const words[] = {"NaN", "Infinity", "-Infinity"};
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        size_t size = strlen(words[i]);
-        if (size <= left && memcmp(at, words[i], size) == 0) {
+    FOR_EACH(word, words, ARRAY_LENGTH(words)) {
+        int32_t size = (int32_t)strlen(*word);
+        if (size <= json.size - at && memcmp(json.data + at, *word, (size_t)size) == 0) {
             return size;
         }
     }
@@ -128,18 +140,16 @@ static size_t non_finite_size(const uint8_t *at, size_t left)
 
 void json_text_quote_non_finite(struct bytes *out, struct wire_bytes json)
 {
-    size_t copied = 0;
-    bool is_quoted = false;
-    for (size_t at = 0; at < (size_t)json.size; at++) {
-        size_t size = is_quoted ? 0 : non_finite_size(json.data + at, (size_t)json.size - at);
-        if (size > 0) {
-            bytes_append(out, json.data + copied, at - copied);
-            json_text_add_string(out, (struct wire_bytes){json.data + at, (int32_t)size});
+    int32_t copied = 0;
+    for (int32_t at = 0, size; at < json.size; at += size) {
+        size = non_finite_size(json, at);
+        if (size == 0) {
+            size = json_members_step(json, at);
+        } else {
+            bytes_append(out, json.data + copied, (size_t)(at - copied));
+            json_text_add_string(out, (struct wire_bytes){json.data + at, size});
             copied = at + size;
-            at = copied - 1;
         }
-        is_quoted = is_quoted != (json.data[at] == '"');
-        at += json.data[at] == '\\';
     }
-    bytes_append(out, json.data + copied, (size_t)json.size - copied);
+    bytes_append(out, json.data + copied, (size_t)(json.size - copied));
 }

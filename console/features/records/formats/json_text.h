@@ -12,6 +12,8 @@ void json_text_add_ascii_string(struct bytes *out, struct wire_bytes text);
 void json_text_escape_non_ascii(struct bytes *out, struct wire_bytes json);
 /* Writes bytes as a string such as "0x1f00". */
 void json_text_add_hex(struct bytes *out, struct wire_bytes data);
+/* Writes a key, a value or a header as null, as text, or else as json_text_add_hex() does. */
+void json_text_add_data(struct bytes *out, struct wire_bytes data);
 /* Writes no more digits than identify the number, so that a search for 0.1 finds it. `single` means
  * that it was a float. The values that JSON lacks become "NaN", "Infinity" and "-Infinity". */
 void json_text_add_real(struct bytes *out, double value, bool single);

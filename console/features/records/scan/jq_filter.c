@@ -8,7 +8,6 @@
 #include <uv.h>
 
 #include "console/client/config/client_config.h"
-#include "console/features/records/formats/format.h"
 #include "console/features/records/formats/json_text.h"
 #include "console/features/records/scan/jq_worker.h"
 
@@ -100,21 +99,10 @@ void jq_filter_free(struct jq_filter *f)
     }
 }
 
-static void add_text(struct bytes *out, struct wire_bytes data)
-{
-    if (data.size < 0) {
-        bytes_printf(out, "null");
-    } else if (record_is_text(data)) {
-        json_text_add_string(out, data);
-    } else {
-        json_text_add_hex(out, data);
-    }
-}
-
 static void add_metadata(struct bytes *out, const char *topic, const struct message *m)
 {
     bytes_printf(out, "{\"topic\":");
-    add_text(out, message_text_bytes(topic));
+    json_text_add_data(out, message_text_bytes(topic));
     bytes_printf(out, ",\"partition\":%d,\"offset\":%" PRId64 ",\"timestamp\":", (int)m->partition,
                  m->offset);
     if (m->timestamp_ms < 0) {
@@ -123,20 +111,20 @@ static void add_metadata(struct bytes *out, const char *topic, const struct mess
         bytes_printf(out, "%" PRId64, m->timestamp_ms);
     }
     bytes_printf(out, ",\"transaction\":");
-    add_text(out, message_text_bytes(message_status_name(m)));
+    json_text_add_data(out, message_text_bytes(message_status_name(m)));
     for (enum message_part part = 0; part < MESSAGE_PART_COUNT; part++) {
         struct wire_bytes type = part == MESSAGE_KEY ? m->key.type : m->value.type;
         if (type.size > 0) {
             bytes_printf(out, ",\"%s_type\":", message_part_name(part));
-            add_text(out, type);
+            json_text_add_data(out, type);
         }
     }
     bytes_printf(out, ",\"headers\":[");
     for (int32_t i = 0; i < m->header_count; i++) {
         bytes_printf(out, "%s[", i == 0 ? "" : ",");
-        add_text(out, message_header_name(&m->headers[i]));
+        json_text_add_data(out, message_header_name(&m->headers[i]));
         bytes_printf(out, ",");
-        add_text(out, m->headers[i].value);
+        json_text_add_data(out, m->headers[i].value);
         bytes_printf(out, "]");
     }
     bytes_printf(out, "]}");

@@ -4,6 +4,8 @@
 #include <math.h>
 
 #include "console/features/records/formats/json_text.h"
+#include "console/features/records/formats/json_members.h"
+#include "console/base/text_format.h"
 
 /* The significant digits of a number, possibly with a point among them, and the power of ten of the
  * first. Zero has no digits. */
@@ -99,15 +101,12 @@ static struct wire_str digits_at(const char *at, const char *limit)
 static bool next_number(struct wire_bytes json, int32_t *position, struct jq_number *out)
 {
     const char *text = (const char *)json.data;
-    bool is_quoted = false;
-    for (int32_t i = *position; i < json.size; i++) {
-        if (!is_quoted && (isdigit((unsigned char)text[i]) || text[i] == '.')) {
+    for (int32_t i = *position; i < json.size; i += json_members_step(json, i)) {
+        if (isdigit((unsigned char)text[i]) || text[i] == '.') {
             *out = number_of(digits_at(text + i, text + json.size), i > 0 && text[i - 1] == '-');
             *position = i + out->digits.size;
             return true;
         }
-        is_quoted = is_quoted != (text[i] == '"');
-        i += text[i] == '\\';
     }
     return false;
 }
@@ -128,12 +127,7 @@ static bool is_exact_word(const char *word, size_t size)
         "any all del keys type first last limit sort sort_by min min_by max max_by unique contains "
         "test startswith endswith to_entries from_entries with_entries topic partition offset "
         "timestamp transaction key value headers decoded ";
-    for (const char *at = words; at[1] != '\0'; at = strchr(at + 1, ' ')) {
-        if (strncmp(at + 1, word, size) == 0 && at[size + 1] == ' ') {
-            return true;
-        }
-    }
-    return false;
+    return strstr(words, TEXT_FORMAT(" %.*s ", (int)size, word)) != NULL;
 }
 
 static bool is_word_character(char c)
