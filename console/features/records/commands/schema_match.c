@@ -15,15 +15,10 @@ struct side {
     const char *topic;
 };
 
-struct schema_name {
-    int32_t id;
-    struct uuid guid;
-};
-
 struct schema_match {
     struct side source;
     struct side destination;
-    struct schema_name accepted[MESSAGE_PART_COUNT][MAX_NAMES];
+    struct schema_id accepted[MESSAGE_PART_COUNT][MAX_NAMES];
     int accepted_counts[MESSAGE_PART_COUNT];
 };
 
@@ -59,7 +54,7 @@ void schema_match_free(struct schema_match *match)
 
 /* Writes the type and the texts of the schema and its references. It omits white space, in which
  * registries differ. */
-static enum err read_schema(const struct side *side, const struct schema_name *name,
+static enum err read_schema(const struct side *side, const struct schema_id *name,
                             enum message_part part, struct bytes *out, struct err_text *error)
 {
     char guid[MESSAGE_GUID_BYTES];
@@ -85,7 +80,7 @@ static enum err read_schema(const struct side *side, const struct schema_name *n
     return e;
 }
 
-static bool compare_schemas(const struct schema_match *match, const struct schema_name *name,
+static bool compare_schemas(const struct schema_match *match, const struct schema_id *name,
                             enum message_part part, struct err_text *error)
 {
     LOCAL_BYTES(original);
@@ -119,7 +114,7 @@ static bool compare_schemas(const struct schema_match *match, const struct schem
 }
 
 static bool is_accepted(const struct schema_match *match, enum message_part part,
-                        const struct schema_name *name)
+                        const struct schema_id *name)
 {
     return ARRAY_ANY(known, match->accepted[part], match->accepted_counts[part],
                      known->id == name->id && uuid_equal(&known->guid, &name->guid));
@@ -128,9 +123,9 @@ static bool is_accepted(const struct schema_match *match, enum message_part part
 bool schema_match_check(struct schema_match *match, const struct message *m, struct err_text *error)
 {
     for (enum message_part part = 0; part < MESSAGE_PART_COUNT; part++) {
-        struct schema_name name;
+        struct schema_id name;
         int *count = &match->accepted_counts[part];
-        if (*count == MAX_NAMES || !record_decoder_find_name(m, part, &name.id, &name.guid) ||
+        if (*count == MAX_NAMES || record_decoder_find_id(m, part, &name) == SCHEMA_FRAMING_NONE ||
             is_accepted(match, part, &name)) {
             continue;
         }

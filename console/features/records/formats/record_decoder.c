@@ -268,27 +268,18 @@ static struct wire_bytes find_id_header(const struct message *m, enum message_pa
     return message_text_bytes(NULL);
 }
 
-enum schema_framing record_decoder_find_framing(const struct message *m, enum message_part part)
+enum schema_framing record_decoder_find_id(const struct message *m, enum message_part part,
+                                           struct schema_id *out)
 {
     struct schema_name name = {0};
     struct wire_bytes header = find_id_header(m, part);
     struct wire_bytes data = part == MESSAGE_KEY ? m->key.raw : m->value.raw;
-    return take_name(&header, &name)  ? SCHEMA_FRAMING_HEADER
-           : !take_name(&data, &name) ? SCHEMA_FRAMING_NONE
-           : name.id > 0              ? SCHEMA_FRAMING_ID
-                                      : SCHEMA_FRAMING_GUID;
-}
-
-bool record_decoder_find_name(const struct message *m, enum message_part part, int32_t *id,
-                              struct uuid *guid)
-{
-    struct schema_name name = {0};
-    struct wire_bytes header = find_id_header(m, part);
-    struct wire_bytes data = part == MESSAGE_KEY ? m->key.raw : m->value.raw;
-    bool has_name = take_name(&header, &name) || take_name(&data, &name);
-    *id = name.id;
-    *guid = name.guid;
-    return has_name;
+    enum schema_framing framing = take_name(&header, &name)  ? SCHEMA_FRAMING_HEADER
+                                  : !take_name(&data, &name) ? SCHEMA_FRAMING_NONE
+                                  : name.id > 0              ? SCHEMA_FRAMING_ID
+                                                             : SCHEMA_FRAMING_GUID;
+    *out = (struct schema_id){name.id, name.guid};
+    return framing;
 }
 
 static struct schema *find_or_add_schema(struct record_decoder *d, const struct schema_name *name)

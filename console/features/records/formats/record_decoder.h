@@ -41,6 +41,12 @@ void record_decoder_free(struct record_decoder *d); /* Accepts NULL. */
 /* Makes record_decoder_encode() set `skips_validation` (schema_format.h). */
 void record_decoder_skip_validation(struct record_decoder *d);
 
+/* At least one of the members is zero. */
+struct schema_id {
+    int32_t id;
+    struct uuid guid;
+};
+
 enum schema_framing {
     SCHEMA_FRAMING_NONE,
     SCHEMA_FRAMING_ID,
@@ -49,10 +55,8 @@ enum schema_framing {
 };
 
 /* Returns how the key or the value appears to name its schema. It needs no registry. */
-enum schema_framing record_decoder_find_framing(const struct message *m, enum message_part part);
-/* Returns false if the key or the value names no schema. Of `id` and `guid`, one becomes zero. */
-bool record_decoder_find_name(const struct message *m, enum message_part part, int32_t *id,
-                              struct uuid *guid);
+enum schema_framing record_decoder_find_id(const struct message *m, enum message_part part,
+                                           struct schema_id *out);
 
 /* Decodes the key or the value of `m`, if it has a schema. The field's `decoded` is then valid
  * JSON. It and `type` last until the next call for the same part.

@@ -19,16 +19,7 @@ static size_t event_after(const struct transaction_event *events, size_t count,
 {
     struct transaction_event key = {.producer_id = batch->producer_id,
                                     .offset = batch_last_offset(batch)};
-    size_t next = 0;
-    for (size_t end = count; next < end;) {
-        size_t middle = (next + end) / 2;
-        if (compare_events(&events[middle], &key) <= 0) {
-            next = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
-    return next;
+    return BISECT(i, count, compare_events(&events[i], &key) <= 0);
 }
 
 static enum message_status marker_outcome(const uint8_t *data, const struct batch *batch)

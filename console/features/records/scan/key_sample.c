@@ -72,10 +72,9 @@ void key_sample_add(struct key_sample *s, const struct message *m)
 /* Empties `table` into `out`. Of equal counts, the one that appeared first ranks higher. */
 static void rank(struct key_tally **table, struct key_ranking *out)
 {
-    struct key_tally *tally = *table;
+    struct key_tally *first = *table;
     HASH_CLEAR(hh, *table);
-    while (tally != NULL) {
-        struct key_tally *next = tally->hh.next;
+    HASH_FOREACH(tally, first) {
         int at = out->count;
         out->count += out->count < KEY_SAMPLE_TOP;
         out->distinct++;
@@ -88,7 +87,6 @@ static void rank(struct key_tally **table, struct key_ranking *out)
             out->top[at] = tally->count;
         }
         mem_free(tally);
-        tally = next;
     }
 }
 

@@ -9,9 +9,7 @@ static const char *const query_names[] = {"key",  "value", "header",    "text",
 
 static bool parse_count(const char *word, int64_t *out)
 {
-    size_t digits = strspn(word, "0123456789");
-    *out = strtoll(word, NULL, 10);
-    return digits > 0 && digits <= 18 && word[digits] == '\0';
+    return str_parse_unsigned(word, 999'999'999'999'999'999, out);
 }
 
 bool position_parse(const char *word, int64_t now_ms, struct position *out)
@@ -89,8 +87,8 @@ bool query_set(struct query *q, const char *name, const char *value, int64_t now
                                                   : q->from.value <= q->to.value);
     }
     if (strcmp(name, "partition") == 0) {
-        int64_t number;
-        bool valid = parse_count(value, &number) && number <= INT32_MAX;
+        int64_t number = 0;
+        bool valid = str_parse_unsigned(value, INT32_MAX, &number);
         q->partition = (int32_t)number;
         err_set(error, "partition expects a partition number, not \"%s\"", value);
         return valid;

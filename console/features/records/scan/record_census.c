@@ -27,7 +27,7 @@ static enum field_form classify_field(const struct message *m, enum message_part
     if (data.size < 0) {
         return FORM_NULL;
     }
-    switch (record_decoder_find_framing(m, part)) {
+    switch (record_decoder_find_id(m, part, &(struct schema_id){0})) {
     case SCHEMA_FRAMING_ID:
         return FORM_ID_PREFIX;
     case SCHEMA_FRAMING_GUID:

@@ -442,9 +442,10 @@ static struct client_request build_list_offsets(struct scan_request *request,
 {
     const struct scanner *s = request->scanner;
     struct list_offsets_request *body = arena_alloc(&request->arena, sizeof *body);
-    struct list_offsets_request_topic *topic = arena_alloc(&request->arena, sizeof *topic);
-    struct list_offsets_request_partition *entries =
-        arena_array(&request->arena, (size_t)count, sizeof *entries);
+    auto topic = ITEMS_NEW(&request->arena, body->topics, 1);
+    auto entries = ITEMS_NEW(&request->arena, topic->partitions, count);
+    body->replica_id = REPLICA_ID_CONSUMER;
+    topic->name = wire_str(s->query->topic);
     for (int i = 0; i < count; i++) {
         enum scan_phase phase = partitions[i]->phase;
         wire_struct_defaults(&wire_struct_list_offsets_request_partition, &entries[i]);
@@ -453,8 +454,6 @@ static struct client_request build_list_offsets(struct scan_request *request,
                                : phase == SCAN_LIST_END ? TIMESTAMP_LATEST
                                                         : s->query->from.value;
     }
-    *topic = (struct list_offsets_request_topic){wire_str(s->query->topic), {entries, count}};
-    *body = (struct list_offsets_request){.replica_id = -1, .topics = {topic, 1}};
     return client_request_of(WIRE_LIST_OFFSETS, body, s->client.timeout_ms, on_offsets, request);
 }
 
@@ -463,9 +462,10 @@ static struct client_request build_fetch(struct scan_request *request,
 {
     const struct scanner *s = request->scanner;
     struct fetch_request *body = arena_alloc(&request->arena, sizeof *body);
-    struct fetch_request_topic *topic = arena_alloc(&request->arena, sizeof *topic);
-    struct fetch_request_partition *entries =
-        arena_array(&request->arena, (size_t)count, sizeof *entries);
+    wire_defaults(&wire_fetch_request, body);
+    auto topic = ITEMS_NEW(&request->arena, body->topics, 1);
+    auto entries = ITEMS_NEW(&request->arena, topic->partitions, count);
+    topic->topic = wire_str(s->query->topic);
     request->readers = arena_array(&request->arena, (size_t)count, sizeof *request->readers);
     for (int i = 0; i < count; i++) {
         wire_struct_defaults(&wire_struct_fetch_request_partition, &entries[i]);
@@ -475,13 +475,8 @@ static struct client_request build_fetch(struct scan_request *request,
                                       : partitions[i]->next;
         entries[i].partition_max_bytes = s->fetch_bytes;
     }
-    *topic = (struct fetch_request_topic){.topic = wire_str(s->query->topic),
-                                          .partitions = {entries, count}};
-    wire_defaults(&wire_fetch_request, body);
     body->max_bytes = s->fetch_bytes;
     body->isolation_level = partitions[0]->phase == SCAN_FETCH_STABLE;
-    body->topics.items = topic;
-    body->topics.count = 1;
     struct client_request fetch =
         client_request_of(WIRE_FETCH, body, s->client.timeout_ms, on_records, request);
     fetch.max_version = MAX_FETCH_VERSION;
