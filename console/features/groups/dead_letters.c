@@ -284,8 +284,8 @@ static void produce_missing(void *ctx, UNUSED const char *search_problem)
     w->producer = record_producer_new(w->host->loop, w->host->target, w->letters->topic,
                                       source_scan(w->host, w->letters).timeout_ms, NULL);
     ASSERT(w->producer != NULL); /* The poller accepted the same addresses. */
-    record_producer_run_in_action(w->producer);
-    record_producer_keep_timestamps(w->producer);
+    record_producer_settings(w->producer)->is_in_action = true;
+    record_producer_settings(w->producer)->keeps_timestamps = true;
     record_producer_send(w->producer, missing, count, on_produced, w);
 }
 

@@ -30,7 +30,7 @@ void destination_init(struct destination *d, struct session *session, const stru
     if (record_options_of(o)->new_timestamps) {
         return;
     }
-    record_producer_keep_timestamps(producer);
+    record_producer_settings(producer)->keeps_timestamps = true;
     if (d->limits.uses_append_time) {
         PRINT_ERROR("warning: %s has message.timestamp.type=LogAppendTime, so it overwrites the "
                     "records' timestamps",

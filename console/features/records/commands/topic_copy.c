@@ -475,7 +475,7 @@ static bool choose_partitioner(struct copy *c)
                                    c->choice.text));
     }
     c->state.partitioner = c->choice.partitioner;
-    record_producer_set_partitioner(c->producer, c->choice.partitioner);
+    record_producer_settings(c->producer)->partitioner = c->choice.partitioner;
     return !has_failed(c);
 }
 
@@ -504,8 +504,8 @@ static bool begin_copy(struct copy *c)
             "copying a topic into itself duplicates its records, and requires --confirm %s",
             to->topic);
     }
-    record_producer_set_source(c->producer,
-                               TEXT_FORMAT("%s of cluster %s", from->topic, from->cluster_id));
+    text_format(record_producer_settings(c->producer)->source, "%s of cluster %s", from->topic,
+                from->cluster_id);
     if (!check_first_records(c) || !copy_state_save(&c->state, &c->source, &c->error)) {
         return false;
     }
@@ -611,7 +611,7 @@ static int run_copy(struct copy *c)
         unlink(c->state.path);
     }
     if (has_begun && has_failed(c)) {
-        record_producer_mark_partial(c->producer);
+        record_producer_settings(c->producer)->is_partial = true;
     }
     if (o->format == FORMAT_JSON) {
         print_json(c, &r, has_rest);

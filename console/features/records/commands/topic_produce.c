@@ -68,7 +68,7 @@ static bool has_failed(const struct produce *p)
 
 static void flush(struct produce *p)
 {
-    record_producer_set_partitioner(p->producer, p->choice.partitioner);
+    record_producer_settings(p->producer)->partitioner = p->choice.partitioner;
     record_producer_send(p->producer, p->pending, p->pending_count, on_done, &p->session);
     session_run(&p->session);
     for (size_t i = 0; i < p->pending_count && p->pending[i].offset >= 0; i++) {
@@ -486,7 +486,7 @@ int topic_produce_run(const struct options *o)
         produce_all(&p);
         status = report(&p);
         if (status != RUN_ACTION_DONE) {
-            record_producer_mark_partial(p.producer);
+            record_producer_settings(p.producer)->is_partial = true;
         }
     }
     record_producer_free(p.producer);

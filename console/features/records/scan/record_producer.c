@@ -39,13 +39,9 @@ struct record_producer {
     struct topic_client client;
     bool has_fresh_leaders;
     struct change_journal *journal; /* NULL until the first batch is due. */
-    bool is_in_action;
-    bool is_partial;
-    char source[TEXT_MAX];
+    struct produce_settings settings;
     int64_t producer_id;
     int16_t producer_epoch;
-    enum partitioner partitioner;
-    bool keeps_timestamps;
     struct partition_queue *queues;
     int32_t partition_count;
     struct produce_result result;
@@ -121,7 +117,7 @@ static void on_metadata(void *ctx, const struct admin_result *result)
     struct err_text error;
     enum err e = topic_client_update(&p->client, result, &error);
     if (e != ERR_NONE) {
-        fail(p, e == ERR_BUSY || (e == ERR_NOT_FOUND && p->is_in_action), error.text);
+        fail(p, e == ERR_BUSY || (e == ERR_NOT_FOUND && p->settings.is_in_action), error.text);
         return;
     }
     p->queues = mem_realloc(p->queues, (size_t)p->client.partition_count * sizeof *p->queues);
@@ -172,7 +168,7 @@ static void assign_partitions(struct record_producer *p)
         if (m->partition == ANY_PARTITION) {
             m->partition = m->key.raw.size < 0
                                ? keyless
-                               : (int32_t)(partitioner_hash(p->partitioner, m->key.raw) %
+                               : (int32_t)(partitioner_hash(p->settings.partitioner, m->key.raw) %
                                            (uint32_t)p->partition_count);
         } else if (m->partition >= p->partition_count) {
             err_set(&p->result.error,
@@ -202,8 +198,8 @@ static void build_batch(struct record_producer *p, struct partition_queue *q)
             batch_builder_size(&builder) + message_bytes(m) > p->max_batch_bytes) {
             break;
         }
-        batch_builder_add(&builder, p->keeps_timestamps ? m->timestamp_ms : now_ms, m->key.raw,
-                          m->value.raw, m->headers, m->header_count);
+        batch_builder_add(&builder, p->settings.keeps_timestamps ? m->timestamp_ms : now_ms,
+                          m->key.raw, m->value.raw, m->headers, m->header_count);
     }
     q->batch_records = builder.count;
     q->uncompressed_bytes = batch_builder_size(&builder);
@@ -348,10 +344,13 @@ static void advance(uv_timer_t *timer)
     } else if (!p->partitioned) {
         assign_partitions(p);
         proceed(p);
-    } else if (p->journal == NULL && !p->is_in_action) {
-        struct unplanned_change change = {
-            "produce", TEXT_FORMAT("Produce records to %s%s", p->topic, p->source),
-            "produced records cannot be withdrawn", p->client.cluster_id, p->target->bootstrap};
+    } else if (p->journal == NULL && !p->settings.is_in_action) {
+        const char *source = p->settings.source;
+        struct unplanned_change change = {"produce",
+                                          TEXT_FORMAT("Produce records to %s%s%s", p->topic,
+                                                      source[0] != '\0' ? " from " : "", source),
+                                          "produced records cannot be withdrawn",
+                                          p->client.cluster_id, p->target->bootstrap};
         p->journal = change_journal_begin_direct(&change, &p->result.error);
         proceed(p);
     } else {
@@ -392,29 +391,9 @@ void record_producer_send(struct record_producer *p, struct message *messages, s
     proceed(p);
 }
 
-void record_producer_set_partitioner(struct record_producer *p, enum partitioner partitioner)
+struct produce_settings *record_producer_settings(struct record_producer *p)
 {
-    p->partitioner = partitioner;
-}
-
-void record_producer_keep_timestamps(struct record_producer *p)
-{
-    p->keeps_timestamps = true;
-}
-
-void record_producer_run_in_action(struct record_producer *p)
-{
-    p->is_in_action = true;
-}
-
-void record_producer_set_source(struct record_producer *p, const char *source)
-{
-    text_add(p->source, " from %s", source);
-}
-
-void record_producer_mark_partial(struct record_producer *p)
-{
-    p->is_partial = true;
+    return &p->settings;
 }
 
 const struct topic_client *record_producer_client(const struct record_producer *p)
@@ -463,10 +442,11 @@ void record_producer_free(struct record_producer *p)
     }
     /* The broker's error message stays out of the audit log, because it may quote a record. */
     char what[TEXT_MAX] = "";
-    enum action_result outcome = p->result.unknown > 0                      ? ACTION_UNKNOWN
-                                 : p->unacknowledged == 0 && !p->is_partial ? ACTION_DONE
-                                 : p->result.produced > 0                   ? ACTION_PARTIAL
-                                                                            : ACTION_REJECTED;
+    bool is_done = p->unacknowledged == 0 && !p->settings.is_partial;
+    enum action_result outcome = p->result.unknown > 0    ? ACTION_UNKNOWN
+                                 : is_done                ? ACTION_DONE
+                                 : p->result.produced > 0 ? ACTION_PARTIAL
+                                                          : ACTION_REJECTED;
     describe_counts(p, what);
     change_journal_end_direct(p->journal, outcome, what);
     topic_client_free(&p->client);

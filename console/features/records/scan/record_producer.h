@@ -12,6 +12,17 @@ struct target;
 struct topic_client;
 struct uv_loop_s;
 
+/* Starts zeroed. The owner may change it between two sends. */
+struct produce_settings {
+    enum partitioner partitioner; /* The hash for keys. */
+    bool keeps_timestamps;        /* Otherwise the records get the current time. */
+    /* The producer is a step of an action, which the change journal has recorded, so it writes no
+     * entry of its own. It also waits for the topic, which the action may just have created. */
+    bool is_in_action;
+    char source[TEXT_MAX]; /* For the audit log: the origin of copied records, or "". */
+    bool is_partial;       /* For the audit log: the owner has stopped early. */
+};
+
 /* Totals over the producer's lifetime. */
 struct produce_result {
     int64_t produced;
@@ -37,17 +48,7 @@ void record_producer_free(struct record_producer *p);
 void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
                           void (*done)(void *ctx), void *ctx);
 const struct produce_result *record_producer_result(const struct record_producer *p);
-/* Selects the hash for keys; the default is murmur2. */
-void record_producer_set_partitioner(struct record_producer *p, enum partitioner partitioner);
-/* Makes the producer send each record's timestamp instead of the current time. */
-void record_producer_keep_timestamps(struct record_producer *p);
-/* For a step of an action, which the change journal has recorded: the producer writes no entry of
- * its own. It also waits for the topic to appear, which the action may just have created. */
-void record_producer_run_in_action(struct record_producer *p);
-/* For the audit log: names the origin of copied records, and notes that the caller stopped early.
- */
-void record_producer_set_source(struct record_producer *p, const char *source);
-void record_producer_mark_partial(struct record_producer *p);
+struct produce_settings *record_producer_settings(struct record_producer *p);
 /* The client has the topic's metadata once a record_producer_send() has succeeded. */
 const struct topic_client *record_producer_client(const struct record_producer *p);
 /* Writes a sanitized statement of the result, and returns `out`. */

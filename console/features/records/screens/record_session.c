@@ -107,7 +107,7 @@ static void produce(struct record_session *s)
     s->producer = record_producer_new(s->host->loop, s->host->target, s->choices->outgoing_topic,
                                       s->host->timeout_ms, NULL);
     ASSERT(s->producer != NULL);
-    record_producer_set_partitioner(s->producer, choose_partitioner(s).partitioner);
+    record_producer_settings(s->producer)->partitioner = choose_partitioner(s).partitioner;
     record_producer_send(s->producer, s->choices->outgoing, 1, on_produced, s);
 }
 
