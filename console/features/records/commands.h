@@ -22,8 +22,9 @@ void copy_advice_show(struct ui *ui, const struct command_call *call);
 int topic_consume_run(const struct options *o);
 /* Returns true if the arguments are several topics or a pattern. */
 bool topic_consume_has_several(const struct options *o);
-/* Makes topic_consume_run() print what the messages view shows. Never fails. */
-enum err topic_tail_prepare(struct options *o, struct err_text *text);
+/* Applies --partition to `q`. Returns false with a message if it is invalid or `q` has one. */
+bool topic_consume_set_partition(const struct record_options *r, struct query *q,
+                                 struct err_text *error);
 /* Adds --from, --to and the search conditions to `q`. Returns false with a message for a bad one.
  */
 bool topic_consume_add_conditions(const struct record_options *r, struct query *q,

@@ -39,7 +39,7 @@ static const struct command commands[] = {
      "show the latest records and transaction markers. FROM is earliest, latest, an offset, -N for "
      "the last N records alone, or a time such as 14:30 or 2h (ago)",
      .run = topic_consume_run, .shared_parameters = record_options_parameters,
-     .prompt = record_commands_tail, .prompt_view = &view_messages, .prepare = topic_tail_prepare,
+     .prompt = record_commands_tail, .prompt_view = &view_messages,
      .options = "jq columns uncommitted " RECORD_PROTO_OPTIONS, .formats = "csv",
      .example = "orders-0 -5", .position = 150},
     {"topic copy", "TOPIC[-PARTITION] DESTINATION",

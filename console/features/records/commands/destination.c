@@ -17,7 +17,6 @@ void destination_init(struct destination *d, struct session *session, const stru
     const struct topic_client *client = record_producer_client(producer);
     *d = (struct destination){.options = record_options_of(o),
                               .client = client,
-                              .allows_expiry = record_options_of(o)->allows_expiry,
                               .partition_count =
                                   partition == ANY_PARTITION ? MAX(client->partition_count, 1) : 1,
                               .started_ms = started_ms};
@@ -27,7 +26,7 @@ void destination_init(struct destination *d, struct session *session, const stru
     struct admin admin = {session->client, &arena, .timeout_ms = o->timeout_ms};
     d->limits_error = topic_limits_read(
         admin_describe_resource(admin, CONFIG_RESOURCE_TOPIC, client->topic, NULL), &d->limits);
-    if (record_options_of(o)->new_timestamps) {
+    if (d->options->new_timestamps) {
         return;
     }
     record_producer_settings(producer)->keeps_timestamps = true;
@@ -50,7 +49,7 @@ static int64_t max_age_ms(const struct destination *d)
 
 bool destination_limits_age(const struct destination *d)
 {
-    return keeps_timestamps(d) && !d->allows_expiry && max_age_ms(d) != INT64_MAX;
+    return keeps_timestamps(d) && !d->options->allows_expiry && max_age_ms(d) != INT64_MAX;
 }
 
 static bool survives_retention(struct destination *d, const struct message *m,
@@ -61,7 +60,7 @@ static bool survives_retention(struct destination *d, const struct message *m,
         keeps_timestamps(d) && m->timestamp_ms >= 0 ? d->started_ms - m->timestamp_ms : 0;
     /* The size of a compressed record is not known before its batch is built. */
     d->stored_bytes += m->codec == BATCH_NONE ? message_payload_bytes(m) : 0;
-    if (d->allows_expiry) {
+    if (d->options->allows_expiry) {
         d->expired += age_ms > d->limits.retention_ms;
         return true;
     }

@@ -14,7 +14,6 @@ struct destination {
     const struct topic_client *client;
     struct topic_limits limits;
     enum kafka_error limits_error; /* Why the limits are unknown, or KAFKA_NONE. */
-    bool allows_expiry;
     int32_t partition_count; /* The partitions that receive the records. */
     /* Retention is judged as of this time. Otherwise the oldest record of "--from 7d" would be
      * refused by a topic that keeps seven days. */

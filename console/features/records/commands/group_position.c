@@ -27,8 +27,7 @@ static bool note_result(struct group_position *g, const struct admin_result *res
                          : admin_first_failure(result).code;
     g->error.text[0] = '\0';
     if (g->code != KAFKA_NONE) {
-        err_set(&g->error, "cannot %s the offsets of group %.200s: %s", verb,
-                record_options_of(g->options)->group,
+        err_set(&g->error, "cannot %s the offsets of group %.200s: %s", verb, g->group,
                 result->error != ERR_NONE ? result->message
                 : g->code == KAFKA_UNKNOWN_MEMBER_ID
                     ? "the group has members; stop them, or choose another group"
@@ -39,24 +38,23 @@ static bool note_result(struct group_position *g, const struct admin_result *res
 
 static void store_offset(struct group_position *g, int32_t partition, int64_t offset)
 {
-    if (partition >= g->offset_count) {
-        g->offsets = mem_realloc(g->offsets, ((size_t)partition + 1) * sizeof *g->offsets);
-    }
     while (partition >= g->offset_count) {
-        g->offsets[g->offset_count++] = -1;
+        *ARENA_PUSH(g->admin.arena, g->offsets, g->offset_count) = -1;
     }
     g->offsets[partition] = offset;
 }
 
 bool group_position_open(struct group_position *g, const struct options *o, struct query *q)
 {
-    *g = (struct group_position){
-        .options = o, .admin = admin_open(&o->target, o->timeout_ms), .topic = q->topic};
+    *g = (struct group_position){.options = o,
+                                 .group = record_options_of(o)->group,
+                                 .admin = admin_open(&o->target, o->timeout_ms),
+                                 .topic = q->topic};
     g->admin.retries = true;
     if (g->admin.invalid_address != NULL) {
         return ERR_FAIL(&g->error, false, "%s", g->admin.invalid_address);
     }
-    const struct admin_result *offsets = admin_fetch_offsets(g->admin, record_options_of(o)->group);
+    const struct admin_result *offsets = admin_fetch_offsets(g->admin, g->group);
     if (!note_result(g, offsets, "read") ||
         !write_guard_allows(o, admin_client_cluster_id(g->admin.client), &g->error)) {
         return false;
@@ -81,10 +79,7 @@ static bool commit(struct group_position *g, struct admin_partitions offsets, st
     for (;;) {
         LOCAL_ARENA(arena);
         struct admin admin = {g->admin.client, &arena, .timeout_ms = g->admin.timeout_ms};
-        if (note_result(g,
-                        admin_commit_offsets(admin, record_options_of(g->options)->group, offsets,
-                                             &topic_id),
-                        "commit")) {
+        if (note_result(g, admin_commit_offsets(admin, g->group, offsets, &topic_id), "commit")) {
             return true;
         }
         bool is_topic_unknown =
@@ -101,7 +96,6 @@ static bool commit(struct group_position *g, struct admin_partitions offsets, st
 bool group_position_commit(struct group_position *g, const struct scanner *scanner, int count)
 {
     LOCAL_ARENA(arena);
-    const char *group = record_options_of(g->options)->group;
     struct admin_partitions offsets = {0};
     for (int i = 0; i < count; i++) {
         struct admin_partition p = {.topic = g->topic};
@@ -114,7 +108,7 @@ bool group_position_commit(struct group_position *g, const struct scanner *scann
     }
     if (g->journal == NULL) {
         struct unplanned_change change = {
-            "consume", TEXT_FORMAT("Consume %s as group %s", g->topic, group),
+            "consume", TEXT_FORMAT("Consume %s as group %s", g->topic, g->group),
             "use `group reset` to move the offsets back", scanner_client(scanner)->cluster_id,
             g->options->target.bootstrap};
         g->journal = change_journal_begin_direct(&change, &g->error);
@@ -133,6 +127,5 @@ void group_position_close(struct group_position *g)
                                                                    : ACTION_PARTIAL,
                                   g->code == KAFKA_NONE ? "Committed the offsets" : g->error.text);
         admin_close(&g->admin);
-        mem_free(g->offsets);
     }
 }

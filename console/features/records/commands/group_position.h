@@ -10,6 +10,7 @@
 
 struct group_position {
     const struct options *options;
+    const char *group;
     struct admin admin; /* Its own loop lets a callback of the scanner wait for a commit. */
     const char *topic;
     int64_t *offsets; /* By partition: the committed offset, or -1. */

@@ -35,7 +35,6 @@ struct record_options {
     bool committed;
     bool uncommitted;
     bool tombstone;
-    bool tail; /* The command is "topic tail". */
 };
 
 /* The command.shared_parameters of these commands. */

@@ -30,16 +30,6 @@ enum {
 };
 enum { MAX_DIFFERENCE_LINES = 5, OUTPUT_BUFFER_BYTES = 64 << 10 };
 
-/* The arguments, with each pattern replaced by its topics. */
-struct topic_names {
-    const struct options *options;
-    struct arena arena;
-    const char **items;
-    size_t count;
-    size_t capacity;
-    int status; /* The exit status if the topics could not be listed, or 0. */
-};
-
 struct compared_record {
     int64_t offset;
     struct record_shape shape;
@@ -47,6 +37,7 @@ struct compared_record {
 
 struct consume {
     const struct options *options;
+    const struct record_options *given;
     struct query query;
     struct session session;
     struct scanner *scanner;
@@ -75,6 +66,11 @@ void topic_print_notice(const char *text)
     }
 }
 
+static bool is_tail(const struct options *o)
+{
+    return str_equal(o->command->name, "topic tail");
+}
+
 /* Decides whether `name`, such as orders-0, means a partition of `topic`. An existing topic with
  * the whole name takes precedence. */
 static bool names_partition(const struct options *o, const char *name, const char *topic)
@@ -95,19 +91,25 @@ bool topic_parse_operand(const struct options *o, struct query *q, struct err_te
     bool split = text_parse_partition(name, topic, sizeof topic, &partition) &&
                  names_partition(o, name, topic);
     query_init(q, split ? topic : name, split ? partition : ANY_PARTITION);
+    return topic_consume_set_partition(record_options_of(o), q, error);
+}
+
+bool topic_consume_set_partition(const struct record_options *r, struct query *q,
+                                 struct err_text *error)
+{
     err_set(error, "the partition is given twice");
-    return record_options_of(o)->partition == NULL ||
-           (!split && query_set(q, "partition", record_options_of(o)->partition, 0, error));
+    return r->partition == NULL ||
+           (q->partition == ANY_PARTITION && query_set(q, "partition", r->partition, 0, error));
 }
 
 static bool build_query(const struct options *o, struct query *q, struct err_text *error)
 {
     const struct record_options *r = record_options_of(o);
-    bool valid = topic_parse_operand(o, q, error);
-    if (!valid || (r->jq != NULL && !query_set(q, "jq", r->jq, 0, error))) {
+    if (!topic_parse_operand(o, q, error) ||
+        (r->jq != NULL && !query_set(q, "jq", r->jq, 0, error))) {
         return false;
     }
-    if (r->tail) {
+    if (is_tail(o)) {
         err_set(error, "%.100s: expected " POSITION_USAGE, o->words[1]);
         return position_parse_browsing(o->words[1], clock_ms(), &q->from);
     }
@@ -117,7 +119,7 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
     q->follow = r->follow;
     q->skips_decoding = r->no_decode;
     q->from = r->follow ? (struct position){POSITION_BEFORE_END, FOLLOW_RECORDS} : q->from;
-    return valid && topic_consume_add_conditions(r, q, error);
+    return topic_consume_add_conditions(r, q, error);
 }
 
 bool topic_consume_add_conditions(const struct record_options *r, struct query *q,
@@ -155,7 +157,7 @@ static void stop(struct consume *c)
 /* "topic tail TOPIC -5" promises five rows. */
 static bool shows_markers(const struct options *o)
 {
-    return record_options_of(o)->tail && record_options_of(o)->jq == NULL && o->words[1][0] != '-';
+    return is_tail(o) && record_options_of(o)->jq == NULL && o->words[1][0] != '-';
 }
 
 static void on_record(void *ctx, const struct message *m)
@@ -171,7 +173,7 @@ static void on_record(void *ctx, const struct message *m)
         *MEM_PUSH(c->compared, c->compared_count, c->compared_capacity) = record;
         record_census_add(&c->census, record.shape);
     }
-    c->limit_reached = c->output->count == record_options_of(c->options)->limit;
+    c->limit_reached = c->output->count == c->given->limit;
     c->write_errno = ferror(stdout) ? errno : 0;
     if (c->limit_reached || c->write_errno != 0) {
         stop(c);
@@ -191,7 +193,7 @@ static const char *first_problem(const struct scan_report *report)
  * while it connects. */
 static bool is_idle(const struct consume *c)
 {
-    int64_t limit_ms = record_options_of(c->options)->idle_timeout_ms;
+    int64_t limit_ms = c->given->idle_timeout_ms;
     return limit_ms > 0 && (int64_t)(uv_now(&c->session.loop) - c->advanced_ms) >=
                                MAX(limit_ms, c->report.caught_up ? 0 : MIN_STALL_MS);
 }
@@ -205,8 +207,7 @@ static bool has_commit_failed(const struct consume *c)
  */
 static void commit(struct consume *c)
 {
-    if (record_options_of(c->options)->group != NULL && c->write_errno == 0 &&
-        !has_commit_failed(c)) {
+    if (c->given->group != NULL && c->write_errno == 0 && !has_commit_failed(c)) {
         (void)group_position_commit(&c->group, c->scanner, c->report.partitions);
         uv_update_time(&c->session.loop);
     }
@@ -306,8 +307,7 @@ static int print_statement(const struct consume *c)
     }
     bool incomplete = r->incomplete || (!r->caught_up && !c->limit_reached);
     bool has_omitted = c->query.committed_only && r->counts.aborted + r->counts.uncommitted > 0;
-    if (record_options_of(c->options)->tail && !incomplete && !has_omitted &&
-        first_problem(r)[0] == '\0') {
+    if (is_tail(c->options) && !incomplete && !has_omitted && first_problem(r)[0] == '\0') {
         return 0;
     }
     if (c->output->topic != NULL) {
@@ -373,12 +373,6 @@ static int scan(struct consume *c)
     return has_commit_failed(c) ? 1 : status;
 }
 
-enum err topic_tail_prepare(struct options *o, UNUSED struct err_text *text)
-{
-    ((struct record_options *)o->own)->tail = true;
-    return ERR_NONE;
-}
-
 /* Reads o->words[0], and returns the exit status. If `label` is not NULL, it receives the topic's
  * name. `stops` becomes true if no other topic should be read. */
 static int consume_topic(const struct options *o, struct record_output *output, char *label,
@@ -386,7 +380,7 @@ static int consume_topic(const struct options *o, struct record_output *output, 
 {
     const struct record_options *given = o->own;
     static const struct scanner_events events = {on_record, on_progress};
-    struct consume c = {.options = o, .output = output};
+    struct consume c = {.options = o, .given = given, .output = output};
     struct err_text error;
     int status = 2;
     session_open(&c.session, NULL, NULL);
@@ -426,7 +420,7 @@ static bool is_pattern(const char *word)
 
 bool topic_consume_has_several(const struct options *o)
 {
-    return !record_options_of(o)->tail && (o->word_count > 1 || is_pattern(o->words[0]));
+    return !is_tail(o) && (o->word_count > 1 || is_pattern(o->words[0]));
 }
 
 static bool parse_partition(const struct admin_metadata *metadata, const char *word,
@@ -461,61 +455,65 @@ static bool is_covered(const struct options *o, const struct admin_metadata *met
                      t->is_internal ? str_equal(*other, topic) : fnmatch(*other, topic, 0) == 0);
 }
 
-static void select_topics(struct topic_names *names, const struct admin_metadata *metadata)
+/* Replaces each pattern by its topics. Returns false if one matches none. */
+static bool select_topics(const struct options *o, const struct admin_metadata *metadata,
+                          struct arena *arena, struct word_list *names)
 {
-    FOR_EACH(word, names->options->words, names->options->word_count) {
-        size_t before = names->count;
-        if (is_covered(names->options, metadata, *word)) {
+    bool all_match = true;
+    FOR_EACH(word, o->words, o->word_count) {
+        int before = names->count;
+        if (is_covered(o, metadata, *word)) {
             continue;
         }
         if (!is_pattern(*word)) {
-            *MEM_PUSH(names->items, names->count, names->capacity) = *word;
+            *PUSH_ITEM(arena, *names) = *word;
             continue;
         }
         FOR_EACH_ITEM(t, metadata->topics) {
             if (t->name[0] != '\0' && !t->is_internal && fnmatch(*word, t->name, 0) == 0) {
-                *MEM_PUSH(names->items, names->count, names->capacity) =
-                    arena_strdup(&names->arena, t->name);
+                *PUSH_ITEM(arena, *names) = arena_strdup(arena, t->name);
             }
         }
         if (names->count == before) {
             PRINT_ERROR("no topic matches %s; see barnabas topic list", TEXT_SAFE(*word));
-            names->status = 3;
+            all_match = false;
         }
     }
+    return all_match;
 }
 
-static void list_topics(struct topic_names *names)
+/* Lists each selected topic once, in order. Returns the exit status if that fails, or 0. */
+static int list_topics(const struct options *o, struct arena *arena, struct word_list *names)
 {
-    const struct options *o = names->options;
     LOCAL_ADMIN(admin, &o->target, o->timeout_ms);
     const struct admin_metadata *metadata = admin_list_topics(admin);
     if (admin.invalid_address != NULL) {
         topic_print_notice(admin.invalid_address);
-        names->status = 2;
-    } else if (metadata->result.error != ERR_NONE) {
-        PRINT_ERROR("cannot list the topics: %s", TEXT_SAFE(metadata->result.message));
-        names->status = 3;
-    } else {
-        select_topics(names, metadata);
+        return 2;
     }
-    ARRAY_SORT(names->items, names->count, str_compare_elements);
-    size_t kept = 0;
-    for (size_t i = 0; i < names->count; i++) {
-        if (kept == 0 || !str_equal(names->items[kept - 1], names->items[i])) {
-            names->items[kept++] = names->items[i];
+    if (metadata->result.error != ERR_NONE) {
+        PRINT_ERROR("cannot list the topics: %s", TEXT_SAFE(metadata->result.message));
+        return 3;
+    }
+    struct word_list all = {0};
+    bool all_match = select_topics(o, metadata, arena, &all);
+    ARRAY_SORT(all.items, all.count, str_compare_elements);
+    FOR_EACH_ITEM(name, all) {
+        if (name == all.items || !str_equal(name[-1], *name)) {
+            *PUSH_ITEM(arena, *names) = *name;
         }
     }
-    names->count = kept;
+    return all_match ? 0 : 3;
 }
 
 /* One topic is read at a time, so that connections and memory do not grow with their number. */
-static int consume_each(const struct topic_names *names, struct record_output *output)
+static int consume_each(const struct options *o, const struct word_list *names,
+                        struct record_output *output)
 {
-    struct options one = *names->options;
+    struct options one = *o;
     char label[TEXT_MAX];
-    size_t started = 0;
-    size_t failed = 0;
+    int started = 0;
+    int failed = 0;
     output->topic = label;
     FOR_EACH(name, names->items, names->count) {
         output->topic_cells = MAX(output->topic_cells, (int)strlen(*name));
@@ -534,7 +532,7 @@ static int consume_each(const struct topic_names *names, struct record_output *o
     bool is_at_limit = output->count > 0 && output->count == record_options_of(&one)->limit;
     failed += is_at_limit ? 0 : names->count - started;
     if (failed > 0) {
-        PRINT_ERROR("INCOMPLETE: %zu of %zu topics were not read completely", failed, names->count);
+        PRINT_ERROR("INCOMPLETE: %d of %d topics were not read completely", failed, names->count);
     }
     return failed > 0;
 }
@@ -548,12 +546,10 @@ static int consume_all(const struct options *o, struct record_output *output)
         PRINT_ERROR("--follow reads one topic; run one command for each");
         return 2;
     }
-    struct topic_names names = {.options = o};
-    list_topics(&names);
-    int status = names.status != 0 ? names.status : consume_each(&names, output);
-    mem_free(names.items);
-    arena_free(&names.arena);
-    return status;
+    LOCAL_ARENA(arena);
+    struct word_list names = {0};
+    int status = list_topics(o, &arena, &names);
+    return status != 0 ? status : consume_each(o, &names, output);
 }
 
 static bool parse_columns(const struct options *o, struct record_columns *columns,
@@ -600,7 +596,7 @@ int topic_consume_run(const struct options *o)
     struct record_output output = {.to = stdout,
                                    .separator = text_or(record_options_of(o)->key_separator, "\t"),
                                    .format = o->format,
-                                   .json_array = record_options_of(o)->tail,
+                                   .json_array = is_tail(o),
                                    .is_terminal = isatty(STDOUT_FILENO),
                                    .columns = columns.count > 0 ? &columns : NULL};
     if (!output.is_terminal) {

@@ -58,6 +58,7 @@ struct precheck {
 
 struct copy {
     const struct options *options;
+    const struct record_options *given;
     struct options to_options; /* With the destination's cluster and topic. */
     struct record_options to_records;
     struct query source;
@@ -146,7 +147,7 @@ static struct message outgoing_record(const struct copy *c, struct message m)
 
 static bool has_reached_limit(const struct copy *c)
 {
-    return c->selected > 0 && c->selected == record_options_of(c->options)->limit;
+    return c->selected > 0 && c->selected == c->given->limit;
 }
 
 static bool is_selected(const struct copy *c, const struct message *m)
@@ -174,7 +175,7 @@ static void on_record(void *ctx, const struct message *m)
 {
     struct copy *c = ctx;
     struct chunk *chunk = &c->chunk;
-    const struct record_options *r = record_options_of(c->options);
+    const struct record_options *r = c->given;
     if (!is_selected(c, m)) {
         return;
     }
@@ -221,9 +222,7 @@ static void read_chunk(struct copy *c)
 /* Unused time is not saved up, so no burst follows a stall. */
 static void wait_for_rate(struct copy *c)
 {
-    double rate =
-        (double)(record_options_of(c->options)->rate > 0 ? record_options_of(c->options)->rate
-                                                         : INT64_MAX);
+    double rate = (double)(c->given->rate > 0 ? c->given->rate : INT64_MAX);
     token_bucket_set_rate(&c->throttle, rate, 0, (int64_t)uv_now(&c->session.loop));
     while (!has_failed(c) &&
            token_bucket_charge(&c->throttle, 0, (int64_t)uv_now(&c->session.loop)) > 0) {
@@ -290,7 +289,7 @@ static bool start_scan(struct copy *c, const struct scanner_events *events)
 
 static bool has_checked_limit(const struct copy *c)
 {
-    return c->precheck.selected > 0 && c->precheck.selected == record_options_of(c->options)->limit;
+    return c->precheck.selected > 0 && c->precheck.selected == c->given->limit;
 }
 
 static void on_checked_record(void *ctx, const struct message *m)
@@ -378,7 +377,7 @@ static void copy_records(struct copy *c)
 
 static uint32_t compute_identity(const struct copy *c)
 {
-    const struct record_options *r = record_options_of(c->options);
+    const struct record_options *r = c->given;
     const char *const options[] = {c->source.topic, c->to.topic, r->from, r->to, r->jq};
     LOCAL_BYTES(all);
     bytes_append(&all, &scanner_client(c->scanner)->topic_id, sizeof(struct uuid));
@@ -399,7 +398,7 @@ static uint32_t compute_identity(const struct copy *c)
 static bool resolve_ranges(struct copy *c)
 {
     struct copy_state *k = &c->state;
-    const char *resume = record_options_of(c->options)->resume;
+    const char *resume = c->given->resume;
     c->source.only_resolves_ranges = true;
     if ((resume != NULL && !copy_state_load(k, resume, &c->source, &c->error)) ||
         !start_scan(c, &copy_events)) {
@@ -437,7 +436,7 @@ static bool open_destination(struct copy *c)
         return false;
     }
     destination_init(&c->destination, &c->session, to, c->producer, c->to.partition, c->started_ms);
-    if (!record_options_of(to)->no_validate) {
+    if (!c->given->no_validate) {
         c->schemas = schema_match_new(
             (struct schema_match_side){c->options->target.settings, c->source.topic},
             (struct schema_match_side){to->target.settings, c->to.topic}, to->timeout_ms);
@@ -448,7 +447,7 @@ static bool open_destination(struct copy *c)
 /* A resumed copy keeps its first choice, or it would split keys between two partitions. */
 static bool choose_partitioner(struct copy *c)
 {
-    const struct record_options *r = record_options_of(c->options);
+    const struct record_options *r = c->given;
     bool source_has_keys = false;
     if (r->resume != NULL && !r->keep_partitions && !c->state.is_undecided) {
         const char *name = partitioner_name(c->state.partitioner);
@@ -486,7 +485,7 @@ static bool begin_copy(struct copy *c)
     const struct topic_client *from = scanner_client(c->scanner);
     const struct topic_client *to = c->destination.client;
     const char *confirmed = o->confirm[o->confirm[1] != NULL];
-    if (record_options_of(o)->keep_partitions && c->state.range_count > to->partition_count) {
+    if (c->given->keep_partitions && c->state.range_count > to->partition_count) {
         return ERR_FAIL(&c->error, false, "--keep-partitions requires %d partitions, but %s has %d",
                         c->state.range_count, to->topic, (int)to->partition_count);
     }
@@ -533,7 +532,7 @@ static bool print_remainder(const struct copy *c)
     for (int i = 0; i < c->options->argc; i++) {
         kafka_command_option(&command, "", c->options->argv[i]);
     }
-    if (record_options_of(c->options)->resume == NULL) {
+    if (c->given->resume == NULL) {
         kafka_command_option(&command, "--continue", k->path);
     }
     PRINT_ERROR("to copy the rest, in %d partition%s, run:\n %.*s", count, text_plural(count),
@@ -550,8 +549,8 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
         text_add(what, " (%s)", TEXT_SIZE(c->selected_bytes));
     }
     text_add(what, " from %s to %s", o->words[0], o->words[1]);
-    if (record_options_of(o)->to_context != NULL) {
-        text_add(what, " in %s", record_options_of(o)->to_context);
+    if (c->given->to_context != NULL) {
+        text_add(what, " in %s", c->given->to_context);
     }
     if (has_failed(c) && (o->dry_run || count + r->unknown == 0)) {
         PRINT_ERROR("nothing was copied: %s", c->error.text);
@@ -623,7 +622,7 @@ static int run_copy(struct copy *c)
 
 static bool parse_arguments(struct copy *c, struct err_text *error)
 {
-    const struct record_options *r = record_options_of(c->options);
+    const struct record_options *r = c->given;
     c->to_options.words[0] = c->options->words[1];
     c->to_records = *r;
     c->to_records.partition = NULL;
@@ -666,12 +665,13 @@ enum err topic_copy_prepare(struct options *o, UNUSED struct err_text *text)
 int topic_copy_run(const struct options *o)
 {
     struct copy c = {.options = o,
+                     .given = record_options_of(o),
                      .to_options = *o,
                      .started_ms = clock_ms(),
                      .preview.to = o->dry_run && o->format == FORMAT_TABLE ? stdout : NULL};
     struct context context;
     struct err_text error;
-    bool has_context = record_options_of(o)->to_context != NULL;
+    bool has_context = c.given->to_context != NULL;
     int status = RUN_ACTION_USAGE;
     if ((has_context && !load_context(&c.to_options, &context, &error)) ||
         !parse_arguments(&c, &error)) {

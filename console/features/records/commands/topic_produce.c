@@ -27,6 +27,7 @@ enum { MIN_CONTRADICTING_KEYS = 20 };
 
 struct produce {
     const struct options *options;
+    const struct record_options *given;
     struct query destination;
     struct session session;
     struct record_producer *producer;
@@ -135,7 +136,7 @@ static void accept_record(struct produce *p, const struct message *m, struct wir
 
 static void add_record(struct produce *p, struct wire_bytes line)
 {
-    const struct record_options *r = record_options_of(p->options);
+    const struct record_options *r = p->given;
     struct message m = {.partition = p->destination.partition,
                         .key.raw = message_text_bytes(r->key),
                         .value.raw = line,
@@ -179,7 +180,7 @@ static void add_record(struct produce *p, struct wire_bytes line)
 /* A blank line is an empty value, unless the options rule that out. */
 static void add_line(struct produce *p, struct wire_bytes line)
 {
-    const struct record_options *r = record_options_of(p->options);
+    const struct record_options *r = p->given;
     bool is_blank = ARRAY_ALL(c, line.data, line.size, *c == ' ' || *c == '\t');
     bool lacks_separator = is_blank && r->key_separator != NULL &&
                            !bytes_contain(line, message_text_bytes(r->key_separator));
@@ -200,10 +201,9 @@ static bool has_key_or_headers(const struct record_options *r)
 
 static void add_json_record(struct produce *p, struct wire_bytes line)
 {
-    const struct record_options *given = p->options->own;
     struct message m = {0};
     struct err_text error;
-    const char *schemas[] = {given->key_schema, given->value_schema};
+    const char *schemas[] = {p->given->key_schema, p->given->value_schema};
     enum err e = record_input_parse(line, &p->parsed, &m, schemas, &error);
     /* Before encoding, only a field that is to keep its own schema has `decoded`. */
     bool was_decoded = m.key.decoded.size > 0 || m.value.decoded.size > 0;
@@ -215,7 +215,7 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
         }
         e = ERR_INVALID;
     }
-    if (!given->keep_partitions) {
+    if (!p->given->keep_partitions) {
         m.partition = p->destination.partition;
     } else if (e == ERR_NONE && m.partition == ANY_PARTITION) {
         e = ERR_FAIL(&error, ERR_INVALID, "--keep-partitions requires the field \"partition\"");
@@ -245,7 +245,7 @@ static void open_spool(struct produce *p)
 /* Sets p->input_error if it returns INPUT_FORMAT_DOUBTFUL. */
 static enum input_format find_format(struct produce *p, struct wire_bytes head, bool is_whole)
 {
-    const struct record_options *r = record_options_of(p->options);
+    const struct record_options *r = p->given;
     if (reads_json(r) || r->input_format != NULL) {
         bool is_text = reads_json(r) || r->value_schema != NULL;
         return is_text && input_format_is_utf16(head, &p->input_error) ? INPUT_FORMAT_DOUBTFUL
@@ -282,7 +282,7 @@ static void choose_format(struct produce *p, struct bytes *input, bool is_whole)
         destination_init(&p->topic, &p->session, p->options, p->producer, p->destination.partition,
                          clock_ms());
     }
-    if (p->is_json || has_schema(record_options_of(p->options))) {
+    if (p->is_json || has_schema(p->given)) {
         open_spool(p);
     }
     p->has_format = true;
@@ -381,11 +381,11 @@ static void produce_all(struct produce *p)
     }
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
-    for (int i = 0; i < record_options_of(o)->headers.count; i++) {
-        p->headers[i] = message_parse_header(record_options_of(o)->headers.items[i]);
+    for (int i = 0; i < p->given->headers.count; i++) {
+        p->headers[i] = message_parse_header(p->given->headers.items[i]);
     }
-    if (record_options_of(o)->tombstone || record_options_of(o)->value != NULL) {
-        add_record(p, message_text_bytes(record_options_of(o)->value));
+    if (p->given->tombstone || p->given->value != NULL) {
+        add_record(p, message_text_bytes(p->given->value));
     } else if (o->word_count == 1) {
         produce_input(p);
     }
@@ -463,14 +463,13 @@ static int check_options(const struct options *o, int32_t partition, struct err_
 
 int topic_produce_run(const struct options *o)
 {
-    struct produce p = {.options = o};
+    struct produce p = {.options = o, .given = record_options_of(o)};
     struct err_text error;
     session_open(&p.session, NULL, NULL);
-    int status = topic_parse_operand(o, &p.destination, &error) &&
-                         destination_parse_partitioner(record_options_of(o),
-                                                       p.destination.partition, &p.choice, &error)
-                     ? check_options(o, p.destination.partition, &error)
-                     : RUN_ACTION_USAGE;
+    bool is_valid =
+        topic_parse_operand(o, &p.destination, &error) &&
+        destination_parse_partitioner(p.given, p.destination.partition, &p.choice, &error);
+    int status = is_valid ? check_options(o, p.destination.partition, &error) : RUN_ACTION_USAGE;
     if (status == RUN_ACTION_DONE) {
         p.producer = record_producer_new(&p.session.loop, &o->target, p.destination.topic,
                                          o->timeout_ms, &error);
@@ -480,7 +479,7 @@ int topic_produce_run(const struct options *o)
         PRINT_ERROR("%s", error.text);
     } else {
         p.schemas = record_decoder_new(o->target.settings, p.destination.topic, o->timeout_ms);
-        if (record_options_of(o)->no_validate) {
+        if (p.given->no_validate) {
             record_decoder_skip_validation(p.schemas);
         }
         produce_all(&p);

@@ -109,6 +109,22 @@ static int print_schemas(const struct options *o, const char *topic, const struc
     return status;
 }
 
+static int print_result(const struct options *o, const char *topic, const struct search *s)
+{
+    int status = s->newest != NULL ? print_schemas(o, topic, s->newest) : 1;
+    if (s->report.problem_count > 0) {
+        topic_print_notice(s->report.problem);
+        return s->report.partitions == 0 ? 3 : 1;
+    }
+    if (s->newest == NULL) {
+        topic_print_notice(
+            o->word_count == 1
+                ? TEXT_FORMAT("%s has no record near its end", o->words[0])
+                : TEXT_FORMAT("%s has no record at offset %s", o->words[0], o->words[1]));
+    }
+    return status;
+}
+
 int topic_schema_run(const struct options *o)
 {
     static const struct scanner_events events = {on_record, on_progress};
@@ -124,26 +140,12 @@ int topic_schema_run(const struct options *o)
     bool has_started = scanner != NULL;
     if (has_started) {
         session_run(&s.session);
+    } else {
+        topic_print_notice(error.text);
     }
     scanner_free(scanner);
     session_close(&s.session);
-    int status = 2;
-    if (has_started) {
-        status = s.newest != NULL ? print_schemas(o, query.topic, s.newest) : 1;
-        if (s.report.problem_count > 0) {
-            status = s.report.partitions == 0 ? 3 : 1;
-            err_set(&error, "%s", s.report.problem);
-        } else if (s.newest != NULL) {
-            error.text[0] = '\0';
-        } else {
-            err_set(&error, "%s has no record %s%s", o->words[0],
-                    o->word_count == 1 ? "near its end" : "at offset ",
-                    o->word_count == 1 ? "" : o->words[1]);
-        }
-    }
-    if (error.text[0] != '\0') {
-        PRINT_ERROR("%s", TEXT_SAFE(error.text));
-    }
+    int status = has_started ? print_result(o, query.topic, &s) : 2;
     mem_free(s.newest);
     query_free(&query);
     return status;

@@ -24,6 +24,30 @@ static const char *require_topic(struct ui *ui)
     return v->scope.topic;
 }
 
+/* Returns the group of the selected row, if that row concerns the query's partition, or NULL.
+ * Several groups can be stuck on the same record. */
+static const char *find_selected_group(const struct view *v, const struct query *q)
+{
+    const struct row *row = v->ops->group_offset != NULL ? table_selected(&v->table) : NULL;
+    const struct model_offset *o = row != NULL ? v->ops->group_offset(v, row) : NULL;
+    const struct model_group *owner =
+        o == NULL ? NULL
+                  : ARRAY_FIND(g, v->model->groups, v->model->group_count,
+                               model_find_offset(g, g->offset_count, q->topic, q->partition) == o);
+    return owner != NULL ? owner->group : NULL;
+}
+
+/* Takes the caller's reference. */
+static void open_list(struct ui *ui, struct record_list *list)
+{
+    const char *topic = list->topic_count > 0 ? MARKED_ARGUMENT : list->query.topic;
+    const char *group = find_selected_group(ui_view(ui), &list->query);
+    view_stack_open_target(ui,
+                           &VIEW_TARGET(&view_messages, .topic = topic, .group = group,
+                                        .partition = list->query.partition, .arguments = &list));
+    record_list_unref(list);
+}
+
 /* The arguments are TOPIC[-PARTITION] [FROM] [--jq EXPRESSION]. */
 void record_commands_tail(struct ui *ui, const struct command_call *call)
 {
@@ -44,7 +68,7 @@ void record_commands_tail(struct ui *ui, const struct command_call *call)
         query_init(&query, topic, partition);
         query_seek(&query, from);
         if (query_parse(&query, jq, ui->now_ms, &error)) {
-            record_commands_open_query(ui, &query);
+            open_list(ui, record_list_new(&query));
         } else {
             UI_WARN(ui, "%s", error.text);
             query_free(&query);
@@ -66,7 +90,8 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
     }
 }
 
-void record_commands_show_columns(struct ui *ui, const struct record_columns *columns)
+/* Gives the current list of records these columns, and remembers them for its topic. */
+static void show_columns(struct ui *ui, const struct record_columns *columns)
 {
     struct view *v = ui_view(ui);
     if (record_view_list(v) != NULL) {
@@ -86,7 +111,7 @@ void record_commands_choose_columns(struct ui *ui, const struct command_call *ca
     } else if (!record_columns_parse(call->text, &columns, &error)) {
         UI_WARN(ui, "%s", error.text);
     } else {
-        record_commands_show_columns(ui, &columns);
+        show_columns(ui, &columns);
         UI_INFORM(ui, "%s",
                   columns.count > 0 ? ":columns without a list restores the usual columns"
                                     : "showing the usual columns");
@@ -121,35 +146,6 @@ const char *record_commands_format_columns(struct arena *arena, const struct obj
     }
     record_columns_spell(&columns, &line);
     return arena_printf(arena, "%s ", (char *)line.data);
-}
-
-/* Returns the group of the selected row, if that row concerns the query's partition, or NULL.
- * Several groups can be stuck on the same record. */
-static const char *find_selected_group(const struct view *v, const struct query *q)
-{
-    const struct row *row = v->ops->group_offset != NULL ? table_selected(&v->table) : NULL;
-    const struct model_offset *o = row != NULL ? v->ops->group_offset(v, row) : NULL;
-    const struct model_group *owner =
-        o == NULL ? NULL
-                  : ARRAY_FIND(g, v->model->groups, v->model->group_count,
-                               model_find_offset(g, g->offset_count, q->topic, q->partition) == o);
-    return owner != NULL ? owner->group : NULL;
-}
-
-/* Takes the caller's reference. */
-static void open_list(struct ui *ui, struct record_list *list)
-{
-    const char *topic = list->topic_count > 0 ? MARKED_ARGUMENT : list->query.topic;
-    const char *group = find_selected_group(ui_view(ui), &list->query);
-    view_stack_open_target(ui,
-                           &VIEW_TARGET(&view_messages, .topic = topic, .group = group,
-                                        .partition = list->query.partition, .arguments = &list));
-    record_list_unref(list);
-}
-
-void record_commands_open_query(struct ui *ui, struct query *query)
-{
-    open_list(ui, record_list_new(query));
 }
 
 /* Gives `list` the marked topics of `v`, or those that `v` has searched. */
@@ -325,14 +321,11 @@ void record_commands_consume(struct ui *ui, const struct command_call *call)
         return;
     }
     query_init(&q, topic, partition);
-    err_set(&why, "the partition is given twice");
-    if ((record_options_of(&o)->partition == NULL ||
-         (partition == ANY_PARTITION &&
-          query_set(&q, "partition", record_options_of(&o)->partition, 0, &why))) &&
+    if (topic_consume_set_partition(o.own, &q, &why) &&
         topic_consume_add_conditions(o.own, &q, &why) && query_parse(&q, jq, ui->now_ms, &why)) {
-        record_commands_open_query(ui, &q);
+        open_list(ui, record_list_new(&q));
         if (columns.count > 0) {
-            record_commands_show_columns(ui, &columns);
+            show_columns(ui, &columns);
         }
         /* The advice for a stalled group has this option, and must work at the prompt too. */
         if (record_options_of(&o)->limit > 0) {

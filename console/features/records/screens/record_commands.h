@@ -10,10 +10,6 @@ void record_commands_switch_format(struct ui *ui, const struct object *o);
 
 /* Asks the operator to confirm producing a copy of `m`. */
 void record_commands_preview(struct ui *ui, const char *topic, const struct message *m);
-/* Opens the records that match `query`, and takes over its memory. */
-void record_commands_open_query(struct ui *ui, struct query *query);
-/* Gives the current list of records these columns, and remembers them for its topic. */
-void record_commands_show_columns(struct ui *ui, const struct record_columns *columns);
 /* Returns the command for the list's columns or, at first, for the selected record's fields. */
 const char *record_commands_format_columns(struct arena *arena, const struct object *o);
 
