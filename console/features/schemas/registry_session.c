@@ -78,10 +78,9 @@ static const struct rest_response *get_cached(struct registry_reader *r, const c
 
 static void clear_cache(struct registry_session *s)
 {
-    struct cached_response *c = s->cache;
+    struct cached_response *first = s->cache;
     HASH_CLEAR(hh, s->cache);
-    for (struct cached_response *next; c != NULL; c = next) {
-        next = c->hh.next;
+    HASH_FOREACH(c, first) {
         rest_client_cancel(s->client, c);
         json_decref(c->response.body);
         json_decref(c->request_body);
@@ -141,30 +140,23 @@ static void send_queued(struct registry_session *s)
     }
 }
 
-static struct registry_session *open_registry(uv_loop_t *loop, const struct target *t,
-                                              int64_t timeout_ms)
+/* `s` must last until the loop has closed. */
+static void open_registry(struct registry_session *s, uv_loop_t *loop, const struct target *t,
+                          int64_t timeout_ms)
 {
-    struct registry_session *s = MEM_NEW(struct registry_session, .reader.get = get_cached);
+    *s = (struct registry_session){.reader.get = get_cached};
     s->client = rest_client_new(
         loop, REST_REGISTRY_OPTIONS(.settings = t->settings, .timeout_ms = timeout_ms));
     list_init(&s->queue);
     uv_timer_init(loop, &s->timer);
     s->timer.data = s;
-    return s;
-}
-
-static void release_registry(uv_handle_t *timer)
-{
-    mem_free(timer->data);
 }
 
 static void close_registry(struct registry_session *s)
 {
-    if (s != NULL) {
-        clear_cache(s);
-        rest_client_free(s->client);
-        uv_close((uv_handle_t *)&s->timer, release_registry);
-    }
+    clear_cache(s);
+    rest_client_free(s->client);
+    uv_close((uv_handle_t *)&s->timer, NULL);
 }
 
 /* Updates the view from the cache, and queues only what it still needs for the visible rows. */
@@ -246,33 +238,35 @@ static void follow_ui(struct registry_session *s)
     }
 }
 
-/* The task's state is a pointer to the session, which it opens when a view first needs it. */
+/* Opens the session when a view first needs it. */
 static void update_task(void *state, struct task_host *host)
 {
-    struct registry_session **s = state;
-    if (*s == NULL && shows_registry(ui_view(host->ui))) {
-        *s = open_registry(host->loop, host->target, host->timeout_ms);
-        (*s)->screen = host;
+    struct registry_session *s = state;
+    if (s->screen == NULL && shows_registry(ui_view(host->ui))) {
+        open_registry(s, host->loop, host->target, host->timeout_ms);
+        s->screen = host;
     }
-    if (*s != NULL) {
-        follow_ui(*s);
+    if (s->screen != NULL) {
+        follow_ui(s);
     }
 }
 
 static bool is_idle(const void *state)
 {
-    const struct registry_session *s = *(struct registry_session *const *)state;
-    return s == NULL || (s->in_flight == 0 && !uv_is_active((const uv_handle_t *)&s->timer));
+    const struct registry_session *s = state;
+    return s->in_flight == 0 && !uv_is_active((const uv_handle_t *)&s->timer);
 }
 
 static void stop_task(void *state)
 {
-    close_registry(*(struct registry_session **)state);
+    struct registry_session *s = state;
+    if (s->screen != NULL) {
+        close_registry(s);
+    }
 }
 
-const struct screen_task registry_session_task = {sizeof(struct registry_session *),
-                                                  .update = update_task, .is_idle = is_idle,
-                                                  .stop = stop_task};
+const struct screen_task registry_session_task = {
+    sizeof(struct registry_session), .update = update_task, .is_idle = is_idle, .stop = stop_task};
 
 int registry_session_run(const struct options *o)
 {
@@ -284,13 +278,14 @@ int registry_session_run(const struct options *o)
     }
     struct session session;
     session_open(&session, NULL, NULL);
-    struct registry_session *s = open_registry(&session.loop, &o->target, o->timeout_ms);
+    struct registry_session registry;
+    open_registry(&registry, &session.loop, &o->target, o->timeout_ms);
     struct view *v = view_new(&target.view);
     do {
-        reload_from_cache(s, v);
-        send_queued(s);
+        reload_from_cache(&registry, v);
+        send_queued(&registry);
         session_run(&session); /* The loop ends when no request is left. */
-    } while (s->reader.is_pending);
+    } while (registry.reader.is_pending);
     bool is_valid = list_options_apply(o, &v->table);
     if (is_valid) {
         subjects_print(v, o->format, stdout);
@@ -298,12 +293,12 @@ int registry_session_run(const struct options *o)
     const struct registry_check *check =
         v->table.fields == &registry_check_fields ? v->extra : NULL;
     int status = fflush(stdout) != 0 ? 3 : check != NULL && !check->is_compatible;
-    if (s->reader.error.text[0] != '\0') {
-        PRINT_ERROR("%s", TEXT_SAFE(s->reader.error.text));
-        status = s->client == NULL ? 2 : 3;
+    if (registry.reader.error.text[0] != '\0') {
+        PRINT_ERROR("%s", TEXT_SAFE(registry.reader.error.text));
+        status = registry.client == NULL ? 2 : 3;
     }
     view_free(v);
-    close_registry(s);
+    close_registry(&registry);
     session_close(&session);
     return is_valid ? status : 2;
 }
