@@ -12,12 +12,6 @@ struct mirror_command_options {
     struct word_list configs;
 };
 
-static inline const struct mirror_command_options *
-mirror_command_options_of(const struct options *o)
-{
-    return o->own;
-}
-
 /* `mirror run` and `mirror promote`, which return an exit status of action_runner.h. */
 enum err mirror_command_prepare(struct options *o, struct err_text *text);
 int mirror_run_run(const struct options *o);

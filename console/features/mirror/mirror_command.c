@@ -31,14 +31,13 @@ enum err mirror_command_prepare(struct options *o, struct err_text *text)
 
 static enum err load_source(struct mirror_command *c, struct err_text *text)
 {
-    const struct options *o = c->options;
-    bool is_address = strchr(mirror_command_options_of(o)->source, ':') != NULL;
-    c->source =
-        (struct target){.bootstrap = is_address ? mirror_command_options_of(o)->source : NULL,
-                        .context = is_address ? NULL : mirror_command_options_of(o)->source};
-    if (mirror_command_options_of(o)->source_config != NULL) {
-        c->source.set[c->source.set_count++] = (struct target_option){
-            "source-config", "command.config", mirror_command_options_of(o)->source_config};
+    const struct mirror_command_options *given = c->given;
+    bool is_address = strchr(given->source, ':') != NULL;
+    c->source = (struct target){.bootstrap = is_address ? given->source : NULL,
+                                .context = is_address ? NULL : given->source};
+    if (given->source_config != NULL) {
+        c->source.set[c->source.set_count++] =
+            (struct target_option){"source-config", "command.config", given->source_config};
     }
     enum err error = context_apply(&c->source, &c->source_context, text);
     if (error == ERR_NONE) {
@@ -57,9 +56,8 @@ static enum err parse_overrides(struct mirror_command *c, struct mirror_settings
                                 struct err_text *text)
 {
     struct config_list list;
-    RETURN_IF_ERROR(
-        config_list_parse(&list, &c->arena, mirror_command_options_of(c->options)->configs.items,
-                          mirror_command_options_of(c->options)->configs.count, false, text));
+    RETURN_IF_ERROR(config_list_parse(&list, &c->arena, c->given->configs.items,
+                                      c->given->configs.count, false, text));
     FOR_EACH_ITEM(change, list) {
         if (strcmp(change->key, MIRROR_SOURCE_SETTING) == 0) {
             return ERR_FAIL(text, ERR_INVALID, "--config: the mirror sets %s itself", change->key);
@@ -103,16 +101,15 @@ void mirror_command_wait(struct mirror_command *c)
 int mirror_command_open(struct mirror_command *c, const struct options *o, bool is_for_promotion,
                         bool waits_for_ever, struct err_text *text)
 {
-    *c = (struct mirror_command){.options = o};
+    *c = (struct mirror_command){.options = o, .given = o->own};
     session_open(&c->session, &(struct session_events){.signal = on_signal}, c);
     struct mirror_options options = {
         .source = &c->source,
         .destination = &o->target,
         .patterns = o->words,
         .pattern_count = o->word_count,
-        .excluded = mirror_command_options_of(o)->excluded,
-        .replication_factor =
-            (int16_t)strtol(text_or(mirror_command_options_of(o)->replicas, "-1"), NULL, 10),
+        .excluded = c->given->excluded,
+        .replication_factor = (int16_t)strtol(text_or(c->given->replicas, "-1"), NULL, 10),
         .first_copy_rate = o->copy.rate > 0 ? o->copy.rate : DEFAULT_FIRST_COPY_RATE,
         .is_for_promotion = is_for_promotion,
         .is_preview = o->dry_run,

@@ -10,6 +10,7 @@
 
 struct mirror_command {
     const struct options *options;
+    const struct mirror_command_options *given;
     struct session session;
     struct mirror *mirror;
     struct mirror_status status; /* As of the last mirror_command_wait(). */

@@ -68,7 +68,7 @@ static int run(struct mirror_command *c)
         return print_preview(c);
     }
     PRINT_ERROR("mirroring from %s to %s; stop with Ctrl-C, and start again at any time",
-                TEXT_SAFE(mirror_command_options_of(o)->source),
+                TEXT_SAFE(c->given->source),
                 TEXT_SAFE(text_or(o->target.context, o->target.bootstrap)));
     mirror_allow_writes(c->mirror);
     while (!c->is_interrupted && !mirror_is_own_source(c->mirror)) {

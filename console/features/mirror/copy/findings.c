@@ -15,7 +15,7 @@ struct topic_groups mirror_sort_groups(const struct mirror *m, struct arena *are
 {
     struct mirror_groups_facts all = mirror_group_facts(m, arena);
     struct topic_groups sorted = {0};
-    FOR_EACH_ITEM(facts, all.groups) {
+    FOR_EACH_ITEM(facts, all) {
         int32_t count = facts->state == MIRROR_GROUP_COPIED ? 0 : MAX(facts->topics.count, 1);
         for (int32_t i = 0; i < count; i++) {
             *PUSH_ITEM(arena, sorted) =
@@ -30,15 +30,7 @@ static void add_groups(struct mirror_comparison_facts *facts, const struct topic
                        struct arena *arena)
 {
     const char *topic = text_or(facts->topic, "");
-    int32_t first = 0;
-    for (int32_t end = all->count; first < end;) {
-        int32_t middle = first + (end - first) / 2;
-        if (strcmp(all->items[middle].topic, topic) < 0) {
-            first = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    int32_t first = BISECT(i, all->count, strcmp(all->items[i].topic, topic) < 0);
     struct mirror_group_facts *groups = NULL;
     for (int32_t i = first; i < all->count && strcmp(all->items[i].topic, topic) == 0; i++) {
         *ARENA_PUSH(arena, groups, facts->groups.count) = *all->items[i].group;

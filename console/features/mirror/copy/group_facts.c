@@ -13,8 +13,6 @@ static enum mirror_group_state find_state(const struct sampled_group *group)
     return group->keeps_own_offsets ? MIRROR_GROUP_MOVED : MIRROR_GROUP_COPIED;
 }
 
-DEFINE_ORDER(compare_names, const char *, strcmp(*a, *b))
-
 static void add_topics(const struct mirror *m, const struct sampled_group *group,
                        struct mirror_group_facts *out, struct arena *arena)
 {
@@ -26,7 +24,7 @@ static void add_topics(const struct mirror *m, const struct sampled_group *group
         }
     }
     /* The slots of partitions that were added later do not follow the topic's first ones. */
-    ARRAY_SORT(out->topics.items, out->topics.count, compare_names);
+    ARRAY_SORT(out->topics.items, out->topics.count, str_compare_elements);
     int32_t count = 0;
     FOR_EACH_ITEM(name, out->topics) {
         if (count == 0 || out->topics.items[count - 1] != *name) {
@@ -40,7 +38,6 @@ static struct mirror_group_facts
 describe_group(const struct mirror *m, const struct sampled_group *group, struct arena *arena)
 {
     struct mirror_group_facts out = {.name = group->name,
-                                     .is_share = group->is_share,
                                      .state = find_state(group),
                                      .has_copy = group->copied.sample != 0,
                                      .age_ms = groups_find_age_ms(m, group),
@@ -65,14 +62,13 @@ DEFINE_ORDER(compare_groups, struct mirror_group_facts, COMPARE(b->state, a->sta
 
 struct mirror_groups_facts mirror_group_facts(const struct mirror *m, struct arena *arena)
 {
-    const struct sampler *s = m->sampler;
-    struct mirror_groups_facts all = {.is_complete = s->was_complete};
-    HASH_FOREACH(group, s->groups) {
+    struct mirror_groups_facts all = {0};
+    HASH_FOREACH(group, m->sampler->groups) {
         struct mirror_group_facts facts = describe_group(m, group, arena);
         if (facts.topics.count > 0 || group->read == READ_DENIED || group->read == READ_FAILED) {
-            *PUSH_ITEM(arena, all.groups) = facts;
+            *PUSH_ITEM(arena, all) = facts;
         }
     }
-    ARRAY_SORT(all.groups.items, all.groups.count, compare_groups);
+    ARRAY_SORT(all.items, all.count, compare_groups);
     return all;
 }

@@ -24,7 +24,6 @@ enum hold_cause {
 
 struct mirror_group_facts {
     const char *name;
-    bool is_share;
     enum mirror_group_state state;
     bool has_copy; /* This process has seen that the destination had all of its offsets. */
     /* The destination has what the group had committed this long ago. Without has_copy, it is the
@@ -42,11 +41,8 @@ struct mirror_group_facts {
 };
 
 struct mirror_groups_facts {
-    struct {
-        struct mirror_group_facts *items; /* By falling severity, and then by falling age. */
-        int32_t count;
-    } groups;
-    bool is_complete; /* Both clusters listed all of their groups in the last sample. */
+    struct mirror_group_facts *items; /* By falling severity, and then by falling age. */
+    int32_t count;
 };
 
 /* Describes the groups that have offsets in the mirrored topics, or that cannot be read. The texts

@@ -76,9 +76,7 @@ static enum step_result begin_sample(struct mirror *m)
 
 static enum step_result publish_sample(struct mirror *m)
 {
-    struct sampler *s = m->sampler;
-    s->was_complete = s->has_listed[SOURCE] && s->has_listed[DESTINATION];
-    m->sample = s->result;
+    m->sample = m->sampler->result;
     if (m->options.sampled != NULL) {
         m->options.sampled(m->options.ctx);
     }

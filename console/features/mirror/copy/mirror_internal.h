@@ -18,7 +18,7 @@
 
 enum side { SOURCE, DESTINATION, SIDE_COUNT };
 
-enum { MIRROR_TIMEOUT_MS = 30000, MIRROR_RESOURCE_TOPIC = 2, MIRROR_FETCH_BYTES = 4 << 20 };
+enum { MIRROR_TIMEOUT_MS = 30000, MIRROR_FETCH_BYTES = 4 << 20 };
 
 /* An election on either cluster takes less than this, and is not worth a report. */
 enum { MIRROR_LASTING_FAILURE_MS = 30000 };
@@ -321,10 +321,7 @@ bool mirror_set_text(char **slot, const char *text);
 /* Records an attempt, whose `error` is NULL if it has succeeded. Logs a failure once it lasts. */
 void mirror_note_outcome(const struct mirror *m, struct lasting_failure *failure,
                          const char *error);
-/* These return NULL unless attempts have been failing for MIRROR_LASTING_FAILURE_MS. The second one
- * looks at the requests of all jobs. */
-const char *mirror_lasting_failure_text(const struct mirror *m,
-                                        const struct lasting_failure *failure);
+/* Returns NULL unless the requests of a job have been failing for MIRROR_LASTING_FAILURE_MS. */
 const char *mirror_find_lasting_failure(const struct mirror *m);
 /* Returns "source" or "destination". */
 const char *mirror_side_name(enum side side);

@@ -31,7 +31,7 @@ static bool is_failure_current(const struct mirror *m, const struct lasting_fail
            mirror_now_ms(m) - failure->last_ms <= MIRROR_TIMEOUT_MS + LONGEST_PAUSE_MS;
 }
 
-const char *mirror_lasting_failure_text(const struct mirror *m,
+static const char *lasting_failure_text(const struct mirror *m,
                                         const struct lasting_failure *failure)
 {
     return is_failure_current(m, failure) &&
@@ -42,14 +42,14 @@ const char *mirror_lasting_failure_text(const struct mirror *m,
 
 void mirror_note_outcome(const struct mirror *m, struct lasting_failure *failure, const char *error)
 {
-    bool was_lasting = mirror_lasting_failure_text(m, failure) != NULL;
+    bool was_lasting = lasting_failure_text(m, failure) != NULL;
     if (!is_failure_current(m, failure)) {
         failure->first_ms = mirror_now_ms(m);
     }
     failure->last_ms = mirror_now_ms(m);
     text_format(failure->text, "%s", text_or(error, ""));
     /* One line has already said that a whole cluster does not answer. */
-    if (!was_lasting && mirror_lasting_failure_text(m, failure) != NULL &&
+    if (!was_lasting && lasting_failure_text(m, failure) != NULL &&
         m->clusters[SOURCE].failure == NULL && m->clusters[DESTINATION].failure == NULL) {
         mirror_log(m, true, "%s", failure->text);
     }
@@ -59,12 +59,12 @@ const char *mirror_find_lasting_failure(const struct mirror *m)
 {
     FOR_EACH(c, m->clusters, SIDE_COUNT) {
         FOR_EACH(request, c->failing_requests, c->failing_request_count) {
-            if (mirror_lasting_failure_text(m, &request->failure) != NULL) {
+            if (lasting_failure_text(m, &request->failure) != NULL) {
                 return request->failure.text;
             }
         }
     }
-    return mirror_lasting_failure_text(m, &m->start_failure);
+    return lasting_failure_text(m, &m->start_failure);
 }
 
 const char *mirror_side_name(enum side side)

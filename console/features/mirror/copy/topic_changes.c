@@ -14,6 +14,7 @@
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "console/base/clock.h"
+#include "common/wire/kafka_constants.h"
 
 enum {
     LASTING_FAILURE_MS = 15000,
@@ -488,7 +489,7 @@ static void change_settings(struct mirror *m, struct update *u)
     struct incremental_alter_configs_request_resource *out =
         PUSH_ITEM(&call->arena, body->resources);
     body->validate_only = u->only_validates;
-    out->resource_type = MIRROR_RESOURCE_TOPIC;
+    out->resource_type = CONFIG_RESOURCE_TOPIC;
     out->resource_name = wire_str(t->name);
     /* The controller refuses this, and so the whole change, once the topic is promoted. */
     *PUSH_ITEM(&call->arena, out->configs) = (struct incremental_alter_configs_request_config){

@@ -12,6 +12,7 @@
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/offset_fetch.h"
 #include "console/features/mirror/copy/topic_changes.h"
+#include "common/wire/kafka_constants.h"
 
 enum {
     SETTINGS_INTERVAL_MS = 15000,
@@ -466,7 +467,7 @@ static void send_describe_configs(struct mirror *m, enum side side)
                          t->state == MIRROR_TOPIC_NEW || t->state == MIRROR_TOPIC_MIRRORED;
         if (t->is_in_pass && t->sides[side].exists && is_needed) {
             *PUSH_ITEM(&call->arena, body->resources) = (struct describe_configs_request_resource){
-                MIRROR_RESOURCE_TOPIC, wire_str(t->name), {NULL, -1}};
+                CONFIG_RESOURCE_TOPIC, wire_str(t->name), {NULL, -1}};
         }
     }
     if (body->resources.count > 0) {

@@ -67,7 +67,6 @@ struct sampler {
     struct sampled_group *next; /* Where the current step continues, or NULL before it has begun. */
 
     bool has_listed[SIDE_COUNT]; /* No broker has failed in that cluster's last listing. */
-    bool was_complete;           /* Both were true at the end of the last sample. */
     uint64_t checked_sample;     /* The last sample that has read the destination's groups. */
     int64_t checked_ms;
     uint64_t topic_listing; /* The source's listing_count before it was asked for new topics. */

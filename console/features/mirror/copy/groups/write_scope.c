@@ -149,8 +149,6 @@ static void add_named_users(struct search *search, const struct resources *resou
     }
 }
 
-DEFINE_ORDER(compare_users, const char *, strcmp(*a, *b))
-
 /* An administrator may read every group and write every topic, while their application is a super
  * user without ACLs. A right to all of them therefore does not show whose resource this is. */
 static struct user_set find_users(const struct write_scope *scope,
@@ -161,7 +159,7 @@ static struct user_set find_users(const struct write_scope *scope,
     add_named_users(&search, resources, name);
     search.users.has_anyone |= !search.has_grant || scope->entry_count >= GRANTS_MAX;
     add_users(&search, HASH_GET(resources->literals, "*", 1));
-    ARRAY_SORT(search.users.items, search.users.count, compare_users);
+    ARRAY_SORT(search.users.items, search.users.count, str_compare_elements);
     return search.users;
 }
 
@@ -198,5 +196,6 @@ bool write_scope_may_write(const struct user_set *readers, const struct user_set
 {
     return readers->has_anyone || writers->has_anyone ||
            ARRAY_ANY(reader, readers->items, readers->count,
-                     ARRAY_SEARCH(reader, writers->items, writers->count, compare_users) != NULL);
+                     ARRAY_SEARCH(reader, writers->items, writers->count, str_compare_elements) !=
+                         NULL);
 }
