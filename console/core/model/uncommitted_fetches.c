@@ -200,11 +200,7 @@ static void keep_backlog(struct model *draft, struct model_offset *o,
 static void merge_fetches(struct model *draft, struct model_group *g, struct search *s)
 {
     int listed = g->offset_count;
-    struct model_offset *all = arena_array(&draft->arena, (size_t)listed + s->count, sizeof *all);
-    for (int i = 0; i < listed; i++) {
-        all[i] = g->offsets[i];
-    }
-    g->offsets = all;
+    DRAFT_RESERVE(draft, g->offsets, listed, (size_t)listed + s->count);
     ARRAY_SORT(s->found, s->count, by_partition);
     struct model_offset *o = NULL;
     FOR_EACH(from, s->found, s->count) {
@@ -212,7 +208,7 @@ static void merge_fetches(struct model *draft, struct model_group *g, struct sea
             o = model_find_offset(g, listed, from->topic, from->partition);
         }
         if (o == NULL) {
-            o = &all[g->offset_count++];
+            o = &g->offsets[g->offset_count++];
             *o = *from;
             o->topic = model_find_topic(draft, from->topic)->name;
         }

@@ -348,7 +348,7 @@ static void on_set_aside(struct call *c, const void *response)
     if (request->cursor.size == 0) {
         *r = (struct set_aside_report){.requested_ms = c->sent_ms, .is_measured = true};
     }
-    apply_set_aside_page(&c->poll->draft->arena, c->broker, r, page);
+    apply_set_aside_page(c->poll->draft, c->broker, r, page);
     if (!r->is_truncated || r->page_count == SET_ASIDE_MAX_PAGES) {
         r->is_listed = !request->totals_only;
     } else if (poll_call_is_current(c)) {

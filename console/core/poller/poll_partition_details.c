@@ -5,6 +5,7 @@
 #include "console/base/clock.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/list_offsets_builder.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/topic_usage.h"
 
 enum { MAX_TOPICS = 200, MAX_PARTITIONS = 1000 };
@@ -119,14 +120,12 @@ static void on_timestamps(struct call *c, const void *response)
 {
     const struct list_offsets_response *r = response;
     FOR_EACH_ITEM(from, r->topics) {
-        struct model_topic *t =
-            model_find_topic(c->poll->draft, text_or(wire_str_dup(&c->arena, from->name), ""));
+        struct model_topic *t = untrusted_find_topic(c->poll->draft, from->name);
         if (t == NULL || t->newest_record.requested_ms != c->at_ms) {
             continue;
         }
         FOR_EACH_ITEM(found, from->partitions) {
-            const struct model_partition *part =
-                model_find_partition(c->poll->draft, t->name, found->partition_index);
+            const struct model_partition *part = model_partition_of(t, found->partition_index);
             if (found->error_code == KAFKA_NONE && part != NULL) {
                 add_timestamp(&t->newest_record, part, found);
             }

@@ -120,3 +120,11 @@ struct model_backlog *model_set_backlog(struct model *draft, struct model_offset
     }
     return o->backlog;
 }
+
+void *draft_reserve(struct model *draft, const void *items, size_t count, size_t capacity,
+                    size_t item_bytes)
+{
+    ASSERT(!draft->frozen && count <= capacity);
+    void *larger = arena_array(&draft->arena, capacity, item_bytes);
+    return count > 0 ? memcpy(larger, items, count * item_bytes) : larger;
+}

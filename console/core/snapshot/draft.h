@@ -27,3 +27,10 @@ struct model_backlog *model_set_backlog(struct model *draft, struct model_offset
 /* Returns the replica's writable progress, allocating it on first use. */
 struct model_replica_progress *model_set_replica_progress(struct model *draft,
                                                           struct model_replica *r);
+
+/* Moves the `count` items of a list to a new array with room for `capacity`. The rest is zeroed,
+ * and the old array stays valid. */
+#define DRAFT_RESERVE(draft, items, count, capacity)                                               \
+    ((items) = draft_reserve(draft, items, (size_t)(count), (size_t)(capacity), sizeof *(items)))
+void *draft_reserve(struct model *draft, const void *items, size_t count, size_t capacity,
+                    size_t item_bytes);

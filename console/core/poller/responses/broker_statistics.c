@@ -8,23 +8,20 @@
 #include "console/core/poller/responses/history.h"
 #include "console/core/poller/responses/numbers.h"
 #include "console/core/poller/responses/tiering.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/broker_status.h"
+#include "console/core/snapshot/draft.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
-
-/* A broker may send any value. This bound keeps sums and products from overflowing. */
-static int64_t counter_of(int64_t value)
-{
-    return MAX(0, MIN(value, INT64_C(1) << 52));
-}
+enum { MAX_FAILURE_BYTES = TEXT_MAX / 2, MAX_NAME_BYTES = 255 };
 
 static void add_histogram(struct broker_histogram *to,
                           const struct describe_statistics_response_histogram *from)
 {
-    to->count += counter_of(from->count);
-    to->sum_us += counter_of(from->sum_us);
+    to->count += untrusted_quantity(from->count);
+    to->sum_us += untrusted_quantity(from->sum_us);
     for (int32_t i = 0; i < MIN(from->buckets.count, BROKER_MAX_BUCKETS); i++) {
-        to->buckets[i] += counter_of(from->buckets.items[i]);
+        to->buckets[i] += untrusted_quantity(from->buckets.items[i]);
     }
 }
 
@@ -33,8 +30,9 @@ static struct broker_sample sample_of(const struct describe_statistics_response 
 {
     const struct describe_statistics_response_broker *from = r->broker;
     struct broker_sample s = {
-        .uptime_ms = counter_of(r->uptime_ms),
-        .bytes = {status->bytes_in, counter_of(status->bytes_out - status->console_bytes_out),
+        .uptime_ms = untrusted_quantity(r->uptime_ms),
+        .bytes = {status->bytes_in,
+                  untrusted_quantity(status->bytes_out - status->console_bytes_out),
                   status->replication_bytes_in, status->replication_bytes_out}};
     add_histogram(&s.latencies[LATENCY_PRODUCE], &from->produce_latency);
     add_histogram(&s.latencies[LATENCY_REQUEST], &from->request_latency);
@@ -56,7 +54,7 @@ static int64_t p99_us_of(const struct describe_statistics_response_broker *from,
     for (int32_t i = 0; remaining > 0 && i < MIN(from->bucket_bounds_us.count, BROKER_MAX_BUCKETS);
          i++) {
         remaining -= MAX(last->buckets[i] - first->buckets[i], 0);
-        bound_us = counter_of(from->bucket_bounds_us.items[i]);
+        bound_us = untrusted_quantity(from->bucket_bounds_us.items[i]);
     }
     return remaining > 0 ? MAX(bound_us, mean_us) : bound_us;
 }
@@ -76,7 +74,7 @@ static void compare_samples(struct broker_status *s,
         int64_t sum_us = last->latencies[i].sum_us - first->latencies[i].sum_us;
         s->mean_us[i] = s->p99_us[i] = is_known ? MODEL_NONE : MODEL_UNKNOWN;
         if (is_known && count > 0) {
-            s->mean_us[i] = counter_of(sum_us / count);
+            s->mean_us[i] = untrusted_quantity(sum_us / count);
             s->p99_us[i] =
                 p99_us_of(from, &first->latencies[i], &last->latencies[i], s->mean_us[i]);
         }
@@ -91,14 +89,14 @@ static void measure_syncs(struct model *draft, struct model_broker *b,
     const struct describe_statistics_response_log_dir *slowest = NULL;
     int64_t slowest_ms = -1;
     bool has_baseline = c->dirs_uptime_ms != 0;
-    if (has_baseline && counter_of(r->uptime_ms) - c->dirs_uptime_ms < MIN_WINDOW_MS) {
+    if (has_baseline && untrusted_quantity(r->uptime_ms) - c->dirs_uptime_ms < MIN_WINDOW_MS) {
         return;
     }
-    c->dirs_uptime_ms = counter_of(r->uptime_ms);
+    c->dirs_uptime_ms = untrusted_quantity(r->uptime_ms);
     for (int32_t i = 0; i < MIN(r->broker->log_dirs.count, BROKER_MAX_DIRS); i++) {
         const struct describe_statistics_response_log_dir *d = &r->broker->log_dirs.items[i];
-        int64_t count = counter_of(d->sync_latency.count) - c->syncs[i].count;
-        int64_t sum_us = counter_of(d->sync_latency.sum_us) - c->syncs[i].sum_us;
+        int64_t count = untrusted_quantity(d->sync_latency.count) - c->syncs[i].count;
+        int64_t sum_us = untrusted_quantity(d->sync_latency.sum_us) - c->syncs[i].sum_us;
         int64_t sync_ms = has_baseline && count > 0 ? sum_us / count / 1000 : -1;
         /* An unfinished write can show that the disk is slow, but not that it is fast. */
         if (sync_ms >= 0 || d->pending_io_ms >= MIN_WINDOW_MS) {
@@ -122,24 +120,20 @@ static void read_pauses(struct model *draft, struct model_broker *b,
 {
     struct broker_counters *c = broker_status_set(draft, b)->counters;
     struct broker_pauses *pauses = broker_pauses_set(draft, b);
-    int64_t started_ms = now_ms - counter_of(r->uptime_ms);
+    int64_t started_ms = now_ms - untrusted_quantity(r->uptime_ms);
     pauses->is_self_reported = r->broker->reports_pauses;
     if (!pauses->is_self_reported) {
         return;
     }
     pauses->known_since_ms = MAX(started_ms, 1);
     FOR_EACH_ITEM(from, r->broker->pauses) {
-        if (from->ended_ms > c->pause_uptime_ms && from->ended_ms <= counter_of(r->uptime_ms)) {
+        if (from->ended_ms > c->pause_uptime_ms &&
+            from->ended_ms <= untrusted_quantity(r->uptime_ms)) {
             c->pause_uptime_ms = from->ended_ms;
-            broker_pauses_add(pauses, started_ms + from->ended_ms, counter_of(from->length_ms));
+            broker_pauses_add(pauses, started_ms + from->ended_ms,
+                              untrusted_quantity(from->length_ms));
         }
     }
-}
-
-static const char *failure_text(struct model *draft, struct wire_str text)
-{
-    text.size = MIN(text.size, TEXT_MAX / 2);
-    return text.size > 0 ? wire_str_dup(&draft->arena, text) : NULL;
 }
 
 static void read_client_failures(struct model *draft, struct model_broker *b,
@@ -147,29 +141,30 @@ static void read_client_failures(struct model *draft, struct model_broker *b,
                                  int64_t now_ms)
 {
     struct broker_status *s = broker_status_set(draft, b);
+    struct arena *arena = &draft->arena;
     int count = MIN(from->client_failures.count, BROKER_MAX_CLIENT_FAILURES);
     s->reports_client_failures = from->reports_client_failures;
-    s->client_failures = arena_array(&draft->arena, (size_t)count, sizeof *s->client_failures);
+    s->client_failures = arena_array(arena, (size_t)count, sizeof *s->client_failures);
     s->client_failure_count = 0;
     FOR_EACH(f, from->client_failures.items, count) {
         if ((uint8_t)f->kind >= CLIENT_FAILURE_KINDS ||
             (uint8_t)f->state >= CLIENT_FAILURE_STATES) {
             continue; /* A later release may have more. */
         }
-        s->client_failures[s->client_failure_count++] =
-            (struct model_client_failure){.broker = b->id,
-                                          .kind = (enum client_failure_kind)f->kind,
-                                          .state = (enum client_failure_state)f->state,
-                                          .user = failure_text(draft, f->user),
-                                          .host = failure_text(draft, f->host),
-                                          .client_id = failure_text(draft, f->client_id),
-                                          .object = failure_text(draft, f->object),
-                                          .error = failure_text(draft, f->error),
-                                          .detail = failure_text(draft, f->detail),
-                                          .is_shared = f->is_shared,
-                                          .count = counter_of(f->count),
-                                          .first_ms = MAX(now_ms - counter_of(f->first_age_ms), 1),
-                                          .last_ms = MAX(now_ms - counter_of(f->last_age_ms), 1)};
+        s->client_failures[s->client_failure_count++] = (struct model_client_failure){
+            .broker = b->id,
+            .kind = (enum client_failure_kind)f->kind,
+            .state = (enum client_failure_state)f->state,
+            .user = untrusted_text_or_null(arena, f->user, MAX_FAILURE_BYTES),
+            .host = untrusted_text_or_null(arena, f->host, MAX_FAILURE_BYTES),
+            .client_id = untrusted_text_or_null(arena, f->client_id, MAX_FAILURE_BYTES),
+            .object = untrusted_text_or_null(arena, f->object, MAX_FAILURE_BYTES),
+            .error = untrusted_text_or_null(arena, f->error, MAX_FAILURE_BYTES),
+            .detail = untrusted_text_or_null(arena, f->detail, MAX_FAILURE_BYTES),
+            .is_shared = f->is_shared,
+            .count = untrusted_quantity(f->count),
+            .first_ms = MAX(now_ms - untrusted_quantity(f->first_age_ms), 1),
+            .last_ms = MAX(now_ms - untrusted_quantity(f->last_age_ms), 1)};
     }
 }
 
@@ -179,8 +174,7 @@ static void find_blocked_dirs(struct model *draft, struct model_broker *b,
     struct broker_status *s = broker_status_set(draft, b);
     s->full_dir = NULL;
     s->hung_dir = NULL;
-    for (int32_t i = 0; i < MIN(from->log_dirs.count, BROKER_MAX_DIRS); i++) {
-        const struct describe_statistics_response_log_dir *d = &from->log_dirs.items[i];
+    FOR_EACH(d, from->log_dirs.items, MIN(from->log_dirs.count, BROKER_MAX_DIRS)) {
         if (d->is_hung && s->hung_dir == NULL) {
             s->hung_dir = wire_str_dup(&draft->arena, d->path);
         }
@@ -201,8 +195,7 @@ static void read_identity(struct model *draft, struct broker_status *s,
     bool is_listed = from->restart_settings.count >= 0;
     s->restart_settings = is_listed ? arena_strdup(&draft->arena, names) : NULL;
     s->restart_count = is_listed ? from->restart_settings.count : MODEL_DENIED;
-    s->version = arena_printf(&draft->arena, "%.*s",
-                              (int)MIN(from->version.size, MAX_VERSION_BYTES), from->version.data);
+    s->version = untrusted_text(&draft->arena, from->version, MAX_VERSION_BYTES);
 }
 
 static void read_history_status(struct model *draft, struct broker_status *s,
@@ -213,10 +206,7 @@ static void read_history_status(struct model *draft, struct broker_status *s,
     s->history_sequence = r->history_sequence;
     s->loss_count = has_losses ? MIN(r->losses->count, INT32_MAX) : 0;
     s->loss_ms = has_text ? history_clamp_time(r->losses->time_ms) : 0;
-    s->loss_text = has_text
-                       ? arena_printf(&draft->arena, "%.*s", MIN(r->losses->text.size, TEXT_MAX),
-                                      r->losses->text.data)
-                       : NULL;
+    s->loss_text = has_text ? untrusted_text(&draft->arena, r->losses->text, TEXT_MAX) : NULL;
 }
 
 void apply_broker_statistics(struct model *draft, struct model_broker *b,
@@ -257,13 +247,6 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     measure_syncs(draft, b, r, now_ms);
 }
 
-static const char *copy_share_name(struct model *draft, struct wire_str name)
-{
-    enum { MAX_BYTES = 255 };
-    return arena_printf(&draft->arena, "%.*s", (int)MAX(0, MIN(name.size, MAX_BYTES)),
-                        name.size > 0 ? name.data : "");
-}
-
 static void read_loop_shares(struct model *draft,
                              const struct describe_statistics_response_condition *from,
                              struct health_report *report)
@@ -277,19 +260,19 @@ static void read_loop_shares(struct model *draft,
         if (share->kind < 0 || share->kind >= LOOP_SHARE_KINDS) {
             continue;
         }
-        const char *name = copy_share_name(draft, share->name);
-        report->shares[report->share_count++] =
-            (struct health_share){.kind = (enum loop_share_kind)share->kind,
-                                  .percent = MAX(0, MIN(share->percent, 100)),
-                                  .topic = share->kind == LOOP_SHARE_TOPIC ? name : "",
-                                  .name = share->kind == LOOP_SHARE_TOPIC ? "" : name,
-                                  .user = copy_share_name(draft, share->user),
-                                  .host = copy_share_name(draft, share->host),
-                                  .client_count = MAX(0, MIN(share->client_count, INT16_MAX)),
-                                  .is_node = share->is_node,
-                                  .api_key = MAX(share->api_key, 0),
-                                  .per_second = counter_of(share->per_second),
-                                  .mean_bytes = counter_of(share->mean_bytes)};
+        const char *name = untrusted_text(&draft->arena, share->name, MAX_NAME_BYTES);
+        report->shares[report->share_count++] = (struct health_share){
+            .kind = (enum loop_share_kind)share->kind,
+            .percent = MAX(0, MIN(share->percent, 100)),
+            .topic = share->kind == LOOP_SHARE_TOPIC ? name : "",
+            .name = share->kind == LOOP_SHARE_TOPIC ? "" : name,
+            .user = untrusted_text(&draft->arena, share->user, MAX_NAME_BYTES),
+            .host = untrusted_text(&draft->arena, share->host, MAX_NAME_BYTES),
+            .client_count = MAX(0, MIN(share->client_count, INT16_MAX)),
+            .is_node = share->is_node,
+            .api_key = MAX(share->api_key, 0),
+            .per_second = untrusted_quantity(share->per_second),
+            .mean_bytes = untrusted_quantity(share->mean_bytes)};
     }
 }
 
@@ -310,7 +293,8 @@ void apply_node_conditions(struct model *draft, int32_t node,
         if (count < capacity && (from->expires_ms == 0 || from->expires_ms < expires_before_ms)) {
             char *detail = TEXT_FORMAT("%.*s", (int)from->detail.size, from->detail.data);
             if (from->last_age_ms > RECENT_MS) {
-                text_add(detail, ", the last %s ago", TEXT_AGE(counter_of(from->last_age_ms)));
+                text_add(detail, ", the last %s ago",
+                         TEXT_AGE(untrusted_quantity(from->last_age_ms)));
             }
             reports[count] =
                 (struct health_report){node, wire_str_dup(&draft->arena, from->key),
@@ -326,12 +310,8 @@ void apply_derived_condition(struct model *draft, int32_t node, enum node_condit
                              const char *detail, int64_t now_ms)
 {
     int count = MIN(draft->report_count, HEALTH_MAX_REPORTS - 1);
-    struct health_report *reports = arena_array(&draft->arena, (size_t)count + 1, sizeof *reports);
-    for (int i = 0; i < count; i++) {
-        reports[i] = draft->reports[i];
-    }
-    reports[count] = (struct health_report){node, node_condition_rules[id].key,
-                                            arena_strdup(&draft->arena, detail), .read_ms = now_ms};
-    draft->reports = reports;
+    DRAFT_RESERVE(draft, draft->reports, count, count + 1);
+    draft->reports[count] = (struct health_report){
+        node, node_condition_rules[id].key, arena_strdup(&draft->arena, detail), .read_ms = now_ms};
     draft->report_count = count + 1;
 }

@@ -2,12 +2,11 @@
 
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/freshness.h"
 
 enum { NAME_MAX_BYTES = 255, SOFTWARE_MAX_BYTES = 96, WINDOW_MIN_MS = 250 };
-/* A larger time is invalid. The limit prevents overflow. */
-#define MAX_MS (INT64_C(1) << 52)
 
 /* Cumulative counters: the latest, those at the start of the window, and those at the next start.
  */
@@ -88,11 +87,6 @@ int64_t client_tracker_since_ms(const struct client_tracker *t, int32_t broker)
 {
     const struct tracked_broker *b = find_broker(t, broker);
     return b == NULL ? 0 : b->latest_ms;
-}
-
-static int64_t clamp_ms(int64_t ms)
-{
-    return ms < 0 ? 0 : ms > MAX_MS ? MAX_MS : ms;
 }
 
 /* An entry that existed before the previous response has counted for an unknown part of the window,
@@ -184,7 +178,7 @@ static void set_report(struct tracked_client *c,
                        const struct describe_statistics_response_client *from)
 {
     c->report_expires_ms = 0;
-    c->client.reported_ms = clamp_ms(from->reported_ms);
+    c->client.reported_ms = untrusted_quantity(from->reported_ms);
     for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
         bool is_known = i < from->reported.count && from->reported.items[i] >= 0;
         c->client.reported_milli[i] =
@@ -211,10 +205,10 @@ static void apply_client(struct tracked_broker *b,
     set_user_groups(*slot, from->user_groups);
     set_report(*slot, from);
     c->connections = MAX(from->connections, 0);
-    c->active_ms = clamp_ms(from->active_ms);
+    c->active_ms = untrusted_quantity(from->active_ms);
     c->error = from->last_error == KAFKA_NONE ? NULL : kafka_error_name(from->last_error);
     c->error_api = c->error == NULL ? NULL : api != NULL ? api->name : "an unknown API";
-    c->error_ms = clamp_ms(from->last_error_ms);
+    c->error_ms = untrusted_quantity(from->last_error_ms);
     set_client_counters(&(*slot)->counters, &from->counters,
                         is_new && from->created_ms < b->latest_ms);
 }
@@ -239,13 +233,13 @@ static void apply_partition(struct tracked_broker *b,
         p->client_slot = from->client_slot;
         p->client_entry_id = from->client_entry_id;
         p->partition = from->partition;
-        p->created_ms = clamp_ms(from->created_ms);
+        p->created_ms = untrusted_quantity(from->created_ms);
     }
     const int64_t values[CLIENT_MEASURES] = {[CLIENT_BYTES_IN] = from->bytes_in,
                                              [CLIENT_BYTES_OUT] = from->bytes_out,
                                              [CLIENT_RECORDS_IN] = from->records_in,
                                              [CLIENT_RECORDS_OUT] = from->records_out};
-    p->active_ms = clamp_ms(from->active_ms);
+    p->active_ms = untrusted_quantity(from->active_ms);
     p->next_offset = MAX(from->next_offset, 0);
     set_counters(&p->counters, values, is_new && from->created_ms < b->latest_ms);
 }
@@ -283,7 +277,7 @@ void client_tracker_apply(struct client_tracker *t, int32_t broker,
         return;
     }
     struct tracked_broker *b = find_broker(t, broker);
-    int64_t at_ms = clamp_ms(section->uptime_ms);
+    int64_t at_ms = untrusted_quantity(section->uptime_ms);
     bool is_first = b == NULL;
     if (is_first) {
         b = MEM_PUSH(t->brokers, t->count, t->capacity);
@@ -302,11 +296,11 @@ void client_tracker_apply(struct client_tracker *t, int32_t broker,
         return;
     }
     set_client_counters(&b->total, &section->total, is_first);
-    for (int32_t i = 0; i < section->clients.count; i++) {
-        apply_client(b, &section->clients.items[i]);
+    FOR_EACH_ITEM(client, section->clients) {
+        apply_client(b, client);
     }
-    for (int32_t i = 0; i < section->partitions.count; i++) {
-        apply_partition(b, &section->partitions.items[i]);
+    FOR_EACH_ITEM(partition, section->partitions) {
+        apply_partition(b, partition);
     }
     b->latest_ms = at_ms;
     b->received_ms = now_ms;
@@ -333,8 +327,7 @@ static struct client_rates rates_of(const struct tracked_broker *b, const struct
 /* Converts a time on the broker's clock to Unix time. */
 static int64_t unix_ms_of(const struct tracked_broker *b, int64_t ms)
 {
-    int64_t at_ms = b->received_ms - (ms < b->latest_ms ? b->latest_ms - ms : 0);
-    return at_ms > 0 ? at_ms : 1;
+    return MAX(b->received_ms - MAX(b->latest_ms - ms, 0), 1);
 }
 
 /* Orders clients so that those of one user and host are neighbours. */
@@ -343,16 +336,12 @@ DEFINE_ORDER(by_identity, struct model_client, strcmp(a->user, b->user), strcmp(
                  ? (a->client_id == NULL) - (b->client_id == NULL)
                  : strcmp(a->client_id, b->client_id))
 
-static int compare_loads(const struct client_rates *x, const struct client_rates *y)
-{
-    return (client_load(x) < client_load(y)) - (client_load(x) > client_load(y));
-}
-
-DEFINE_ORDER(by_load, struct model_client, compare_loads(&a->rates, &b->rates), by_identity(a, b));
+DEFINE_ORDER(by_load, struct model_client, COMPARE(client_load(&b->rates), client_load(&a->rates)),
+             by_identity(a, b));
 DEFINE_ORDER(by_partition_name, struct client_partition, strcmp(a->topic, b->topic),
              COMPARE(a->partition, b->partition));
-DEFINE_ORDER(by_partition_load, struct client_partition, compare_loads(&a->rates, &b->rates),
-             by_partition_name(a, b));
+DEFINE_ORDER(by_partition_load, struct client_partition,
+             COMPARE(client_load(&b->rates), client_load(&a->rates)), by_partition_name(a, b));
 
 /* The clients of a snapshot while they are merged. Their strings belong to the tracker. */
 struct merge {
@@ -466,18 +455,15 @@ static struct model_client merge_entries(struct merge *m, const struct model_cli
                                          const struct model_client *end)
 {
     struct model_client merged = *first;
-    size_t count = 0;
+    size_t count = ARRAY_SUM(size_t, c, first, end - first, (size_t)c->partition_count);
+    struct client_partition *all = arena_array(&m->arena, count, sizeof *all);
+    struct client_partition *next = all;
     for (const struct model_client *c = first; c < end; c++) {
-        count += (size_t)c->partition_count;
         if (c > first) {
             merge_client(&merged, c);
         }
-    }
-    struct client_partition *all = arena_array(&m->arena, count, sizeof *all);
-    count = 0;
-    for (const struct model_client *c = first; c < end; c++) {
-        for (int i = 0; i < c->partition_count; i++) {
-            all[count++] = c->partitions[i];
+        FOR_EACH(p, c->partitions, c->partition_count) {
+            *next++ = *p;
         }
     }
     qsort(all, count, sizeof *all, by_partition_name);
@@ -532,7 +518,7 @@ void client_tracker_publish(struct client_tracker *t, struct model *draft)
     }
     m.all.items = arena_array(&m.arena, capacity, sizeof *m.all.items);
     m.all.floods = arena_array(&m.arena, t->count, sizeof *m.all.floods);
-    for (const struct tracked_broker *b = t->brokers; b != NULL && b < t->brokers + t->count; b++) {
+    FOR_EACH(b, t->brokers, t->count) {
         if (model_broker_responds(draft, b->id) &&
             model_find_broker(draft, b->id)->reports_statistics) {
             struct model_client *first = &m.all.items[m.all.count];

@@ -11,6 +11,7 @@
 #include "console/base/text_format.h"
 #include "console/client/response_limits.h"
 #include "console/core/poller/responses/responses.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/shared_topics.h"
 #include "console/core/snapshot/storage/tiering.h"
@@ -48,14 +49,10 @@ enum { ADDED_LISTINGS = 4 };
 /* Clears the adding and removing flags of all replicas, and counts down their `added` values. */
 static void clear_reassignments(struct model *draft)
 {
-    for (int i = 0; i < draft->topic_count; i++) {
-        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
-            FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
-                r->added = (uint8_t)(r->adding      ? ADDED_LISTINGS - 1
-                                     : r->added > 0 ? r->added - 1
-                                                    : 0);
-                r->adding = r->removing = false;
-            }
+    FOR_EACH_PARTITION(p, draft) {
+        FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
+            r->added = (uint8_t)(r->adding ? ADDED_LISTINGS - 1 : MAX(r->added - 1, 0));
+            r->adding = r->removing = false;
         }
     }
 }
@@ -70,9 +67,9 @@ void apply_reassignments(struct model *draft, const struct list_partition_reassi
     }
     clear_reassignments(draft);
     FOR_EACH_ITEM(t, r->topics) {
-        char *topic = wire_str_dup(&draft->arena, t->name);
+        const struct model_topic *topic = untrusted_find_topic(draft, t->name);
         FOR_EACH(from, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
-            struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
+            struct model_partition *p = model_partition_of(topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 struct model_replica *replica = &p->replicas[k];
                 replica->adding = ARRAY_CONTAINS(from->adding_replicas.items,
@@ -87,9 +84,9 @@ void apply_reassignments(struct model *draft, const struct list_partition_reassi
 void apply_eligible_leaders(struct model *draft, const struct describe_topic_partitions_response *r)
 {
     FOR_EACH_ITEM(t, r->topics) {
-        char *topic = wire_str_dup(&draft->arena, t->name);
+        const struct model_topic *topic = untrusted_find_topic(draft, t->name);
         FOR_EACH(from, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
-            struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
+            struct model_partition *p = model_partition_of(topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 p->replicas[k].eligible =
                     ARRAY_CONTAINS(from->eligible_leader_replicas.items,
@@ -286,16 +283,13 @@ static void read_brokers(struct model *draft, const struct model *old,
  * lower, it is out of date, so raise it to the high watermark. */
 static void raise_isr_end_offsets(struct model *draft)
 {
-    for (int i = 0; i < draft->topic_count; i++) {
-        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
-            for (int k = 0; k < p->replica_count && model_known(p->high_watermark); k++) {
-                struct model_replica *r = &p->replicas[k];
-                bool is_exact = r->reported && model_partition_is_reported(p);
-                if (r->in_sync && !is_exact && model_known(r->end_offset) &&
-                    r->end_offset < p->high_watermark) {
-                    r->end_offset = p->high_watermark;
-                    r->end_is_lower_bound = true;
-                }
+    FOR_EACH_PARTITION(p, draft) {
+        FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
+            bool is_exact = r->reported && model_partition_is_reported(p);
+            if (r->in_sync && !is_exact && model_known(r->end_offset) &&
+                r->end_offset < p->high_watermark) {
+                r->end_offset = p->high_watermark;
+                r->end_is_lower_bound = true;
             }
         }
     }
@@ -670,14 +664,4 @@ void apply_quorum(struct model *draft, const struct describe_quorum_response *r,
         draft->quorum.lost = false;
     }
     apply_part_status(draft, MODEL_QUORUM, "DescribeQuorum", error, now_ms);
-}
-
-size_t count_nested(const void *items, int32_t count, size_t item_bytes, size_t count_offset)
-{
-    size_t total = 0;
-    for (int32_t i = 0, length = 0; i < count; i++) {
-        memcpy(&length, (const char *)items + (size_t)i * item_bytes + count_offset, sizeof length);
-        total += length > 0 ? (size_t)length : 0;
-    }
-    return total;
 }

@@ -8,6 +8,7 @@
 #include "console/core/poller/responses/polling.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/poller/responses/tiering.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/snapshot/state_topics.h"
@@ -73,10 +74,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
 {
     enum kafka_error error = KAFKA_NONE;
     FOR_EACH_ITEM(from, r->results) {
-        struct arena scratch = {0};
-        const char *name = wire_str_dup(&scratch, from->resource_name);
-        struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
-        arena_free(&scratch);
+        struct model_topic *t = untrusted_find_topic(draft, from->resource_name);
         if (t == NULL || from->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
             continue; /* The topic was deleted; the next Metadata response will remove it. */
         }
@@ -211,12 +209,7 @@ static struct model_settings *settings_of(struct model *draft, const struct mode
     /* Grow geometrically, because there may be thousands of topics. */
     if (draft->settings_count >= draft->settings_capacity) {
         draft->settings_capacity = 2 * draft->settings_count + 8;
-        struct model_settings *grown =
-            arena_array(&draft->arena, (size_t)draft->settings_capacity, sizeof *grown);
-        if (draft->settings_count > 0) {
-            memcpy(grown, draft->settings, (size_t)draft->settings_count * sizeof *grown);
-        }
-        draft->settings = grown;
+        DRAFT_RESERVE(draft, draft->settings, draft->settings_count, draft->settings_capacity);
     }
     known = &draft->settings[draft->settings_count++];
     *known = *key;
@@ -346,8 +339,7 @@ void apply_topic_overrides(struct model *draft, const struct describe_configs_re
                            int64_t now_ms)
 {
     FOR_EACH_ITEM(from, r->results) {
-        const char *name = wire_str_dup(&draft->arena, from->resource_name);
-        struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
+        struct model_topic *t = untrusted_find_topic(draft, from->resource_name);
         if (t == NULL || from->error_code != KAFKA_NONE) {
             continue;
         }
@@ -371,8 +363,7 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
                           const struct describe_log_dirs_response_result *dir)
 {
     bool read = dir->error_code == KAFKA_NONE;
-    const char *path = wire_str_dup(&draft->arena, dir->log_dir);
-    to->path = path == NULL ? "" : path;
+    to->path = text_or(wire_str_dup(&draft->arena, dir->log_dir), "");
     to->error = read ? NULL : kafka_error_name(dir->error_code);
     to->cordoned = dir->is_cordoned;
     to->total_bytes = model_or_unknown(dir->total_bytes);
@@ -393,13 +384,13 @@ static struct log_conflicts read_conflicts(struct model *draft,
     if (from->conflict_count <= 0) {
         return (struct log_conflicts){0};
     }
-    const char *topic = wire_str_dup(&draft->arena, from->conflict_topic);
     int64_t first_offset = MAX(from->conflict_first_offset, 0);
-    return (struct log_conflicts){.count = from->conflict_count,
-                                  .topic = topic == NULL ? "" : topic,
-                                  .partition = from->conflict_partition,
-                                  .first_offset = first_offset,
-                                  .next_offset = MAX(from->conflict_next_offset, first_offset)};
+    return (struct log_conflicts){
+        .count = from->conflict_count,
+        .topic = text_or(wire_str_dup(&draft->arena, from->conflict_topic), ""),
+        .partition = from->conflict_partition,
+        .first_offset = first_offset,
+        .next_offset = MAX(from->conflict_next_offset, first_offset)};
 }
 
 static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
@@ -415,12 +406,11 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
     to->ranges =
         arena_array(&draft->arena, (size_t)from->damaged_ranges.count + 1, sizeof *to->ranges);
     FOR_EACH_ITEM(r, from->damaged_ranges) {
-        const char *topic = wire_str_dup(&draft->arena, r->topic);
         int64_t first_offset = MAX(r->first_offset, 0);
         /* A state from a newer broker must neither pass as harmless nor invite a skip. */
         bool is_known_state = r->state >= 0 && r->state < DAMAGE_STATES;
         to->ranges[to->range_count++] = (struct damaged_range){
-            .topic = topic == NULL ? "" : topic,
+            .topic = text_or(wire_str_dup(&draft->arena, r->topic), ""),
             .partition = r->partition,
             .broker = broker,
             .state = is_known_state ? (enum damage_state)r->state : DAMAGE_SOURCE_UNAVAILABLE,
@@ -433,22 +423,18 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
     return to;
 }
 
-static void read_log_dir(struct model *draft, struct model_broker *b,
-                         const struct describe_log_dirs_response_result *dir, int64_t now_ms)
+static void read_replica_sizes(struct model *draft, int32_t broker,
+                               const struct describe_log_dirs_response_result *dir, int64_t now_ms)
 {
     FOR_EACH_ITEM(t, dir->topics) {
-        LOCAL_ARENA(scratch);
-        const char *name = wire_str_dup(&scratch, t->name);
-        FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
-            struct model_partition *p = model_find_partition(draft, name, from->partition_index);
-            struct model_replica *replica = p == NULL ? NULL : model_find_replica(p, b->id);
-            if (from->partition_size >= 0) {
-                b->size_bytes = model_sum(b->size_bytes, model_or_unknown(from->partition_size));
-                if (replica != NULL && !from->is_future_key) {
-                    replica->size_bytes = from->partition_size;
-                    if (replica->adding) {
-                        model_set_replica_progress(draft, replica)->size_ms = now_ms;
-                    }
+        const struct model_topic *topic = untrusted_find_topic(draft, t->name);
+        FOR_EACH(from, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
+            struct model_partition *p = model_partition_of(topic, from->partition_index);
+            struct model_replica *replica = p == NULL ? NULL : model_find_replica(p, broker);
+            if (replica != NULL && from->partition_size >= 0 && !from->is_future_key) {
+                replica->size_bytes = from->partition_size;
+                if (replica->adding) {
+                    model_set_replica_progress(draft, replica)->size_ms = now_ms;
                 }
             }
         }
@@ -469,15 +455,16 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
     b->dirs = fields_new(&draft->arena, &dir_fields, MAX(r->results.count, 1));
     b->dir_count = 0;
     b->dirs_read_ms = now_ms;
-    for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->results.count; i++) {
+    FOR_EACH(from, r->results.items, r->error_code == KAFKA_NONE ? r->results.count : 0) {
         struct model_dir *d = &b->dirs[b->dir_count++];
-        summarize_dir(draft, d, &r->results.items[i]);
-        if (r->results.items[i].integrity != NULL) {
-            d->integrity = read_integrity(draft, broker, r->results.items[i].integrity);
+        summarize_dir(draft, d, from);
+        b->size_bytes = model_sum(b->size_bytes, d->size_bytes);
+        if (from->integrity != NULL) {
+            d->integrity = read_integrity(draft, broker, from->integrity);
         }
-        if (r->results.items[i].error_code == KAFKA_NONE) {
-            apply_dir_numbers(draft, d, r->results.items[i].numbers);
-            read_log_dir(draft, b, &r->results.items[i], now_ms);
+        if (from->error_code == KAFKA_NONE) {
+            apply_dir_numbers(draft, d, from->numbers);
+            read_replica_sizes(draft, broker, from, now_ms);
         }
     }
     if (!denied) {
@@ -494,11 +481,10 @@ void apply_dir_contents(struct model *draft, int32_t broker,
         struct model_dir *d = &b->dirs[i];
         d->contents = arena_array(&draft->arena, (d->error == NULL ? (size_t)d->replicas : 0) + 1,
                                   sizeof *d->contents);
-        for (int32_t k = 0; d->error == NULL && k < r->results.items[i].topics.count; k++) {
-            const struct describe_log_dirs_response_topic *t = &r->results.items[i].topics.items[k];
+        FOR_EACH(t, r->results.items[i].topics.items,
+                 d->error == NULL ? r->results.items[i].topics.count : 0) {
             const char *name = wire_str_dup(&draft->arena, t->name);
-            for (int32_t n = 0; name != NULL && n < t->partitions.count; n++) {
-                const struct describe_log_dirs_response_partition *p = &t->partitions.items[n];
+            FOR_EACH(p, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
                 d->contents[d->content_count++] = (struct model_dir_replica){
                     name, p->partition_index, p->is_future_key, model_or_unknown(p->partition_size),
                     model_or_unknown(p->offset_lag)};
@@ -511,11 +497,7 @@ void apply_dir_contents(struct model *draft, int32_t broker,
 void apply_replica_sizes(struct model *draft, int32_t broker,
                          const struct describe_log_dirs_response *r, int64_t now_ms)
 {
-    const struct model_broker *b = model_find_broker(draft, broker);
-    for (int32_t i = 0; b != NULL && i < r->results.count; i++) {
-        /* read_log_dir() also updates the broker's disk usage totals. This response covers only
-         * some partitions, so give it a throwaway copy of the broker. */
-        struct model_broker sums = *b;
-        read_log_dir(draft, &sums, &r->results.items[i], now_ms);
+    FOR_EACH_ITEM(dir, r->results) {
+        read_replica_sizes(draft, broker, dir, now_ms);
     }
 }

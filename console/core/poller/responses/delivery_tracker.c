@@ -2,6 +2,7 @@
 
 #include "common/base/hash.h"
 #include "common/wire/statistics.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/groups/deliveries.h"
 #include "console/core/snapshot/groups/group_type.h"
 
@@ -54,30 +55,25 @@ void delivery_tracker_free(struct delivery_tracker *t)
     ASSERT(t->used_bytes == 0);
 }
 
-static int64_t time_of(int64_t age_ms, int64_t now_ms)
-{
-    return age_ms >= 0 && age_ms < now_ms ? now_ms - age_ms : 0;
-}
-
 static struct model_deliveries
 read_deliveries(const struct describe_statistics_response_delivery *from, int64_t now_ms)
 {
     bool has_lock = from->oldest_lock == DELIVERY_LOCKED || from->oldest_lock == DELIVERY_RENEWED;
     struct model_deliveries d = {
-        .recent_since_ms = time_of(from->recent_age_ms, now_ms),
+        .recent_since_ms = untrusted_time_ms(from->recent_age_ms, now_ms),
         .discarded_offset = from->discarded_offset >= 0 ? from->discarded_offset : MODEL_NONE,
         .count_limit = MAX(from->delivery_count_limit, 0),
         .lock_ms = MAX(from->lock_duration_ms, 0),
         .has_dead_letters = from->has_dead_letters,
         .acquired_count = from->acquired_count,
         .oldest_offset = from->oldest_offset >= 0 ? from->oldest_offset : MODEL_NONE,
-        .oldest_ms = time_of(from->oldest_age_ms, now_ms),
+        .oldest_ms = untrusted_time_ms(from->oldest_age_ms, now_ms),
         .oldest_delivery_count = MAX(from->oldest_delivery_count, 0),
         .oldest_lock = has_lock ? (enum delivery_lock)from->oldest_lock : DELIVERY_UNLOCKED};
     for (int i = 0; i < MIN(from->events.count, DELIVERY_EVENTS); i++) {
         d.totals[i] = from->events.items[i].total;
         d.recent[i] = from->events.items[i].recent;
-        d.last_ms[i] = time_of(from->events.items[i].last_age_ms, now_ms);
+        d.last_ms[i] = untrusted_time_ms(from->events.items[i].last_age_ms, now_ms);
     }
     return d;
 }

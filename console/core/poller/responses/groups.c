@@ -774,10 +774,8 @@ static void replace_commits(struct model *draft, struct model_group *g,
     if (!admit_offsets(draft, g, count * GROUP_PARTITION_BYTES)) {
         return;
     }
-    g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
-    for (g->offset_count = 0; g->offset_count < kept; g->offset_count++) {
-        g->offsets[g->offset_count] = old.offsets[g->offset_count];
-    }
+    DRAFT_RESERVE(draft, g->offsets, kept, count + 1);
+    g->offset_count = kept;
     FOR_EACH_ITEM(t, from->topics) {
         const char *topic = group_update_topic(draft, t->name);
         for (int32_t j = 0; topic != NULL && j < t->offsets.count; j++) {

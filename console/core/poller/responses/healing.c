@@ -1,4 +1,5 @@
 /* Applies DescribeSelfHealing to a snapshot. A value from a later release is shown as unknown. */
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/healing.h"
 
 #include "common/wire/messages/describe_self_healing.h"
@@ -21,11 +22,6 @@ static int64_t counter(int32_t value)
     return MAX(0, MIN(value, INT32_MAX / 4));
 }
 
-static int64_t bounded_time(int64_t at_ms)
-{
-    return MAX(0, measure(at_ms));
-}
-
 static const char *join_ids(struct arena *arena, const int32_t *ids, int32_t count)
 {
     char text[TEXT_MAX] = "";
@@ -44,7 +40,7 @@ static struct model_goal read_goal(struct arena *arena,
         .state = (enum healing_goal_state)MIN((uint8_t)from->state, HEALING_GOAL_DONE + 1),
         .requested = from->requested,
         .reason = wire_str_dup(arena, from->reason),
-        .since_ms = bounded_time(from->since_ms),
+        .since_ms = untrusted_quantity(from->since_ms),
         .starts_in_ms = measure(from->starts_in_ms),
         .moves_done = counter(from->moves_done),
         .moves_running = counter(from->moves_running),
@@ -125,7 +121,7 @@ void apply_healing(struct model *draft, const struct describe_self_healing_respo
     NEW_LIST(h->marks, h->mark_count, r->maintenance);
     for (int i = 0; i < h->mark_count; i++) {
         h->marks[i].broker = r->maintenance.items[i].broker_id;
-        h->marks[i].since_ms = bounded_time(r->maintenance.items[i].since_ms);
+        h->marks[i].since_ms = untrusted_quantity(r->maintenance.items[i].since_ms);
     }
     NEW_LIST(h->evacuations, h->evacuation_count, r->evacuations);
     for (int i = 0; i < h->evacuation_count; i++) {
@@ -136,7 +132,7 @@ void apply_healing(struct model *draft, const struct describe_self_healing_respo
     }
     NEW_LIST(h->decisions, h->decision_count, r->decisions);
     for (int i = 0, from = r->decisions.count - 1; i < h->decision_count; i++, from--) {
-        h->decisions[i].at_ms = bounded_time(r->decisions.items[from].time_ms);
+        h->decisions[i].at_ms = untrusted_quantity(r->decisions.items[from].time_ms);
         h->decisions[i].text = wire_str_dup(arena, r->decisions.items[from].text);
     }
 }

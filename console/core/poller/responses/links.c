@@ -3,21 +3,11 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_links.h"
 #include "console/base/clock.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/fields.h"
 
 enum { MAX_LINKS = 4096, MAX_TEXT_BYTES = 300 };
-
-static const char *copy_text(struct model *draft, struct wire_str text)
-{
-    text.size = MIN(text.size, MAX_TEXT_BYTES);
-    return wire_str_dup(&draft->arena, text);
-}
-
-static int64_t time_before_ms(int64_t now_ms, int64_t age_ms)
-{
-    return age_ms >= 0 && age_ms < now_ms ? now_ms - age_ms : 0;
-}
 
 struct link_report *apply_link_state(struct model *draft, int32_t node,
                                      enum link_report_state state)
@@ -45,7 +35,7 @@ void apply_links(struct model *draft, int32_t node, const struct describe_links_
         return;
     }
     int working = ARRAY_SUM(int, in, r->links.items, r->links.count, in->state == LINK_OK);
-    report->started_ms = time_before_ms(now_ms, r->uptime_ms);
+    report->started_ms = untrusted_time_ms(now_ms, r->uptime_ms);
     report->working = fields_new(&draft->arena, &link_fields, working);
     report->problems = fields_new(&draft->arena, &link_fields, r->links.count - working);
     FOR_EACH_ITEM(in, r->links) {
@@ -56,9 +46,9 @@ void apply_links(struct model *draft, int32_t node, const struct describe_links_
             .to = in->peer_id,
             .is_controller = in->is_controller,
             .state = (uint8_t)in->state < LINK_STATES ? (enum link_state)in->state : LINK_UNKNOWN,
-            .address = copy_text(draft, in->address),
-            .message = in->message.size > 0 ? copy_text(draft, in->message) : NULL,
-            .probed_ms = time_before_ms(now_ms, in->age_ms),
+            .address = untrusted_text(&draft->arena, in->address, MAX_TEXT_BYTES),
+            .message = untrusted_text_or_null(&draft->arena, in->message, MAX_TEXT_BYTES),
+            .probed_ms = untrusted_time_ms(now_ms, in->age_ms),
             .round_trip_us = model_or_unknown(in->round_trip_us),
             .clock_offset_ms = in->round_trip_us >= 0 ? in->clock_offset_ms : MODEL_UNKNOWN};
     }

@@ -2,6 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/base/clock.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/fields.h"
 
 static struct model_planned_outages *replace_list(struct model *draft, int32_t capacity)
@@ -12,11 +13,6 @@ static struct model_planned_outages *replace_list(struct model *draft, int32_t c
     return list;
 }
 
-static int64_t bounded_ms(int64_t ms)
-{
-    return MAX(MIN(ms, FIELD_MAX_QUANTITY), 0);
-}
-
 void outage_marks_apply_controller(struct model *draft,
                                    const struct describe_self_healing_response *r)
 {
@@ -25,11 +21,11 @@ void outage_marks_apply_controller(struct model *draft,
     struct model_planned_outages *list = replace_list(draft, count);
     list->is_kept_by_controller = true;
     FOR_EACH(from, r->planned_outages.items, count) {
-        int64_t age_ms = bounded_ms(r->now_ms) - bounded_ms(from->since_ms);
+        int64_t age_ms = untrusted_quantity(r->now_ms) - untrusted_quantity(from->since_ms);
         list->items[list->count++] = (struct planned_outage){
             .node = from->node_id,
-            .since_ms = bounded_ms(clock_ms() - age_ms),
-            .silent_ms = bounded_ms(from->silent_ms),
+            .since_ms = untrusted_quantity(clock_ms() - age_ms),
+            .silent_ms = untrusted_quantity(from->silent_ms),
             .run_id = wire_str_dup(arena, from->run_id),
             .owner = wire_str_dup(arena, from->owner),
             .is_retirement = from->is_retirement,
@@ -98,7 +94,7 @@ void outage_marks_apply_quotas(struct model *draft, const struct describe_client
             planned_outage_decode(wire_str_dup(&scratch, entity_name(entry, "client-id")),
                                   &draft->arena, mark)) {
             mark->renewed_ms = renewed_ms_of(entry);
-            mark->silent_ms = bounded_ms(requested_ms - mark->renewed_ms);
+            mark->silent_ms = untrusted_quantity(requested_ms - mark->renewed_ms);
             list->count++;
         }
     }

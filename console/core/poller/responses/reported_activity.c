@@ -1,28 +1,14 @@
 #include "console/core/poller/responses/reported_activity.h"
 
-#include "common/base/utf8.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/snapshot/groups/group_activity.h"
 
 DEFINE_ORDER(by_id, struct awaited_member, strcmp(a->member_id, b->member_id))
 
-static int64_t time_of(int64_t age_ms, int64_t now_ms)
-{
-    return age_ms >= 0 && age_ms < now_ms ? now_ms - age_ms : 0;
-}
-
 static int64_t quantity_of(int64_t value)
 {
     return value >= 0 && value <= FIELD_MAX_QUANTITY ? value : 0;
-}
-
-static const char *copy_text(struct arena *arena, struct wire_str text, size_t max_bytes)
-{
-    if (text.size <= 0) {
-        return "";
-    }
-    text.size = (int32_t)utf8_prefix_size(text.data, (size_t)text.size, max_bytes);
-    return wire_str_dup(arena, text);
 }
 
 static struct rebalance_trigger
@@ -32,13 +18,13 @@ read_trigger(struct arena *arena, const struct describe_statistics_response_trig
     bool is_known = from->kind >= 0 && from->kind < TRIGGER_KIND_COUNT;
     return (struct rebalance_trigger){
         .kind = is_known ? (enum rebalance_trigger_kind)from->kind : TRIGGER_OTHER,
-        .at_ms = time_of(from->age_ms, now_ms),
-        .member_id = copy_text(arena, from->member_id, TRIGGER_TEXT_MAX_BYTES),
-        .client_id = copy_text(arena, from->client_id, TRIGGER_TEXT_MAX_BYTES),
-        .host = copy_text(arena, from->host, TRIGGER_TEXT_MAX_BYTES),
-        .reason = copy_text(arena, from->reason, TRIGGER_TEXT_MAX_BYTES),
-        .joined_ms = time_of(from->join_age_ms, now_ms),
-        .returned_ms = time_of(from->return_age_ms, now_ms),
+        .at_ms = untrusted_time_ms(from->age_ms, now_ms),
+        .member_id = untrusted_text(arena, from->member_id, TRIGGER_TEXT_MAX_BYTES),
+        .client_id = untrusted_text(arena, from->client_id, TRIGGER_TEXT_MAX_BYTES),
+        .host = untrusted_text(arena, from->host, TRIGGER_TEXT_MAX_BYTES),
+        .reason = untrusted_text(arena, from->reason, TRIGGER_TEXT_MAX_BYTES),
+        .joined_ms = untrusted_time_ms(from->join_age_ms, now_ms),
+        .returned_ms = untrusted_time_ms(from->return_age_ms, now_ms),
         .rebalance_timeout_ms = MAX(from->rebalance_timeout_ms, 0)};
 }
 
@@ -49,10 +35,11 @@ void reported_activity_apply(struct model *draft, struct model_group *g,
     struct arena *arena = &draft->arena;
     struct group_activity a = {.is_reported = true,
                                .rebalance_count = quantity_of(from->rebalance_count),
-                               .waiting_since_ms = time_of(from->wait_age_ms, now_ms),
-                               .empty_since_ms = time_of(from->empty_age_ms, now_ms),
-                               .restore_advanced_ms = time_of(from->restore_age_ms, now_ms),
-                               .refused_ms = time_of(from->refusal_age_ms, now_ms),
+                               .waiting_since_ms = untrusted_time_ms(from->wait_age_ms, now_ms),
+                               .empty_since_ms = untrusted_time_ms(from->empty_age_ms, now_ms),
+                               .restore_advanced_ms =
+                                   untrusted_time_ms(from->restore_age_ms, now_ms),
+                               .refused_ms = untrusted_time_ms(from->refusal_age_ms, now_ms),
                                .refused_commit = from->refused_commit,
                                .refused_error = from->refused_error,
                                .refused_bytes = quantity_of(from->refused_bytes)};
@@ -67,13 +54,13 @@ void reported_activity_apply(struct model *draft, struct model_group *g,
     }
     a.awaited = arena_array(arena, (size_t)a.awaited_count, sizeof *a.awaited);
     for (int i = 0; i < a.awaited_count; i++) {
-        a.awaited[i].member_id = copy_text(arena, from->awaited_members.items[i], INT16_MAX);
+        a.awaited[i].member_id = untrusted_text(arena, from->awaited_members.items[i], INT16_MAX);
     }
     ARRAY_SORT(a.awaited, a.awaited_count, by_id);
     g->activity = arena_dup(arena, &a, sizeof a);
     /* An automatic commit that is due while the coordinator moves may fail. A healthy group that
      * commits every 60 s then commits nothing for 120 s. */
-    g->outage_ms = MAX(g->outage_ms, time_of(from->load_age_ms, now_ms));
+    g->outage_ms = MAX(g->outage_ms, untrusted_time_ms(from->load_age_ms, now_ms));
     reported_activity_flag_members(g);
 }
 

@@ -146,9 +146,7 @@ void apply_group_error(struct model *draft, const char *group, const char *why);
 
 /* Returns the total length of the arrays `member` in all items of `array`. */
 #define COUNT_NESTED(array, member)                                                                \
-    count_nested((array).items, (array).count, sizeof *(array).items,                              \
-                 offsetof(__typeof__(*(array).items), member.count))
-size_t count_nested(const void *items, int32_t count, size_t item_bytes, size_t count_offset);
+    ARRAY_SUM(size_t, nested, (array).items, (array).count, (size_t)MAX(nested->member.count, 0))
 
 /* `r` has no error, and answers a request that was sent at `requested_ms`. */
 void apply_healing(struct model *draft, const struct describe_self_healing_response *r,

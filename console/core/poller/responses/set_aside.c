@@ -1,6 +1,7 @@
 #include "console/core/poller/responses/set_aside.h"
 
 #include "common/base/crc32c.h"
+#include "console/core/snapshot/draft.h"
 
 static void add_total(struct arena *arena, struct set_aside_report *r,
                       const struct describe_set_aside_response_total *total)
@@ -47,23 +48,13 @@ static struct set_aside_entry read_item(struct arena *arena, int32_t broker,
         .expires_ms = from->expires_ms < 0 ? MODEL_NONE : from->expires_ms};
 }
 
-static struct set_aside_entry *extend_entries(struct arena *arena,
-                                              const struct set_aside_entry *earlier, int count,
-                                              int added_count)
-{
-    struct set_aside_entry *all =
-        arena_array(arena, (size_t)count + (size_t)added_count, sizeof *all);
-    for (int i = 0; i < count; i++) {
-        all[i] = earlier[i];
-    }
-    return all;
-}
-
-void apply_set_aside_page(struct arena *arena, int32_t broker, struct set_aside_report *r,
+void apply_set_aside_page(struct model *draft, int32_t broker, struct set_aside_report *r,
                           const struct describe_set_aside_response *page)
 {
-    r->items = extend_entries(arena, r->items, r->item_count, page->items.count);
-    r->deleted = extend_entries(arena, r->deleted, r->deleted_count, page->deleted_files.count);
+    struct arena *arena = &draft->arena;
+    DRAFT_RESERVE(draft, r->items, r->item_count, r->item_count + page->items.count);
+    DRAFT_RESERVE(draft, r->deleted, r->deleted_count,
+                  r->deleted_count + page->deleted_files.count);
     FOR_EACH_ITEM(file, page->deleted_files) {
         r->deleted[r->deleted_count++] =
             (struct set_aside_entry){.broker = broker,

@@ -4,6 +4,8 @@
 #include "common/wire/messages/describe_set_aside.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 
-/* Adds a page of items or totals to the broker's report. `arena` is the draft's. */
-void apply_set_aside_page(struct arena *arena, int32_t broker, struct set_aside_report *r,
+struct model;
+
+/* Adds a page of items or totals to the broker's report. */
+void apply_set_aside_page(struct model *draft, int32_t broker, struct set_aside_report *r,
                           const struct describe_set_aside_response *page);

@@ -7,6 +7,7 @@
 #include "console/core/poller/responses/polling.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/poller/responses/tiering.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/shared_topics.h"
@@ -217,9 +218,8 @@ void apply_offset_confirmation(struct model *draft, int32_t broker, const int32_
 void apply_acks_one_topics(struct model *draft,
                            const struct describe_statistics_response_broker *from, int64_t now_ms)
 {
-    LOCAL_ARENA(scratch);
     FOR_EACH_ITEM(name, from->acks_one_topics) {
-        struct model_topic *t = model_find_topic(draft, wire_str_dup(&scratch, *name));
+        struct model_topic *t = untrusted_find_topic(draft, *name);
         if (t != NULL) {
             t->acks_one_read_ms = now_ms;
         }

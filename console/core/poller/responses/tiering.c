@@ -1,6 +1,7 @@
 #include "console/core/poller/responses/tiering.h"
 
 #include "common/wire/kafka_error.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/broker_status.h"
 
 enum { SOURCE_DEFAULT = 5 }; /* Kafka's ConfigSource.DEFAULT_CONFIG. */
@@ -32,12 +33,10 @@ static void read_tiered_offset(struct partition_tiering *t, int64_t timestamp, i
 void apply_tiered_offsets(struct model *draft, int64_t timestamp,
                           const struct list_offsets_response *r)
 {
-    LOCAL_ARENA(scratch);
     FOR_EACH_ITEM(from, r->topics) {
-        const char *name = wire_str_dup(&scratch, from->name);
-        const struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
-        for (int32_t j = 0; t != NULL && t->is_tiered && j < from->partitions.count; j++) {
-            const struct list_offsets_response_partition *found = &from->partitions.items[j];
+        const struct model_topic *t = untrusted_find_topic(draft, from->name);
+        FOR_EACH(found, from->partitions.items,
+                 t != NULL && t->is_tiered ? from->partitions.count : 0) {
             struct model_partition *p = model_partition_of(t, found->partition_index);
             if (p != NULL && found->error_code == KAFKA_NONE && !model_partition_is_reported(p)) {
                 read_tiered_offset(tiering_set(draft, p), timestamp, found->offset);
@@ -50,9 +49,10 @@ void apply_follower_setting(struct model *draft, int32_t broker,
                             const struct describe_configs_response *r)
 {
     struct model_broker *b = model_find_broker(draft, broker);
-    for (int32_t i = 0; b != NULL && r->results.count > 0 && i < r->results.items->configs.count;
-         i++) {
-        const struct describe_configs_response_config *c = &r->results.items->configs.items[i];
+    if (b == NULL || r->results.count <= 0) {
+        return;
+    }
+    FOR_EACH_ITEM(c, r->results.items->configs) {
         if (wire_str_is(c->name, SKIPS_TIERED_SEGMENTS_SETTING)) {
             /* Only barnabasd enables it by default. */
             broker_status_set(draft, b)->tiering_skip =
