@@ -89,7 +89,6 @@ struct poll {
     size_t late_capacity;
     uint64_t round_began_ms; /* When the current poll started, as returned by uv_now(). */
     int64_t period_ms;       /* The time between the starts of the last two polls. */
-    int64_t sent;            /* Requests sent in this poll. */
     /* The number of requests that this poll has sent to each broker, for rate limiting. */
     struct poll_sent {
         int32_t broker;

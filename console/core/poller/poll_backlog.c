@@ -69,21 +69,17 @@ static void request_records(struct poll *p, int32_t broker, const struct selecti
     struct fetch_request *r = c->request;
     r->max_bytes = RESPONSE_BYTES;
     r->isolation_level = READ_COMMITTED;
-    ITEMS_RESERVE(&c->arena, r->topics, s->count);
-    struct fetch_request_partition *partitions =
-        arena_array(&c->arena, (size_t)s->count, sizeof *partitions);
     for (int i = 0; i < s->count; i++) {
         const struct model_offset *o = s->offsets[i];
         if (i == 0 || strcmp(o->topic, s->offsets[i - 1]->topic) != 0) {
-            r->topics.items[r->topics.count++] =
-                (struct fetch_request_topic){.topic = wire_str(arena_strdup(&c->arena, o->topic)),
-                                             .partitions = {&partitions[i], 0}};
+            PUSH_ITEM(&c->arena, r->topics)->topic = wire_str(arena_strdup(&c->arena, o->topic));
         }
-        r->topics.items[r->topics.count - 1].partitions.count++;
-        wire_struct_defaults(&wire_struct_fetch_request_partition, &partitions[i]);
-        partitions[i].partition = o->partition;
-        partitions[i].fetch_offset = model_position(o);
-        partitions[i].partition_max_bytes = PARTITION_BYTES;
+        struct fetch_request_partition *to =
+            PUSH_ITEM(&c->arena, r->topics.items[r->topics.count - 1].partitions);
+        wire_struct_defaults(&wire_struct_fetch_request_partition, to);
+        to->partition = o->partition;
+        to->fetch_offset = model_position(o);
+        to->partition_max_bytes = PARTITION_BYTES;
     }
     c->max_version = MAX_FETCH_VERSION;
     c->optional = true;

@@ -1,6 +1,5 @@
 /* Polls configs, log directories and set-aside items. In a large cluster they are requested less
  * often than metadata and offsets. */
-#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_configs.h"
@@ -85,7 +84,7 @@ static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part
     limit_ms = p->draft->parts[part].state == MODEL_FAILED ? POLL_CLUSTER_MS : limit_ms;
     /* A small cluster is read in every poll. */
     enum { NEGLIGIBLE_MS = 250 };
-    return interval_ms < NEGLIGIBLE_MS ? 0 : interval_ms < limit_ms ? interval_ms : limit_ms;
+    return interval_ms < NEGLIGIBLE_MS ? 0 : MIN(interval_ms, limit_ms);
 }
 
 void poll_request_configs(struct poll *p)
@@ -105,7 +104,7 @@ void poll_request_configs(struct poll *p)
     }
     p->statistics.changed_parts &= ~(1u << MODEL_CONFIGS);
     for (int i = 0; i < topics; i += TOPICS_PER_REQUEST) {
-        send_configs(p, i, topics - i < TOPICS_PER_REQUEST ? topics - i : TOPICS_PER_REQUEST);
+        send_configs(p, i, MIN(topics - i, TOPICS_PER_REQUEST));
     }
 }
 
@@ -115,11 +114,10 @@ static void on_settings(struct call *c, const void *response)
     poll_keep_error(c);
 }
 
-static struct call *new_settings(struct poll *p, int32_t broker, int max_resources)
+static struct call *new_settings(struct poll *p, int32_t broker)
 {
     struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
     struct describe_configs_request *r = c->request;
-    ITEMS_RESERVE(&c->arena, r->resources, max_resources);
     r->include_synonyms = r->include_own_settings = true;
     return c;
 }
@@ -128,7 +126,7 @@ static struct call *new_settings(struct poll *p, int32_t broker, int max_resourc
 static struct call *add_resource(struct call *c, int8_t type, const char *name)
 {
     struct describe_configs_request *r = c->request;
-    struct describe_configs_request_resource *to = &r->resources.items[r->resources.count++];
+    struct describe_configs_request_resource *to = PUSH_ITEM(&c->arena, r->resources);
     to->resource_type = type;
     to->resource_name = wire_str(arena_strdup(&c->arena, name));
     to->configuration_keys.count = -1; /* A null array requests all entries. */
@@ -138,13 +136,13 @@ static struct call *add_resource(struct call *c, int8_t type, const char *name)
 /* Requests all configs or log levels of a broker from that broker. */
 static void send_broker_settings(struct poll *p, int32_t broker, int8_t type)
 {
-    poll_call_send(add_resource(new_settings(p, broker, 1), type, TEXT_NUMBER(broker)), 1);
+    poll_call_send(add_resource(new_settings(p, broker), type, TEXT_NUMBER(broker)), 1);
 }
 
 void poll_request_broker_configs(struct poll *p, int32_t broker,
                                  void (*handler)(struct call *c, const void *response))
 {
-    struct call *c = new_settings(p, broker, 1);
+    struct call *c = new_settings(p, broker);
     c->handler = handler;
     c->optional = true;
     poll_call_send(add_resource(c, CONFIG_RESOURCE_BROKER, TEXT_NUMBER(broker)), 1);
@@ -180,7 +178,7 @@ static void send_topic_settings(struct poll *p)
         if (!wants_topic_settings(p, &p->draft->topics[i])) {
             continue;
         }
-        c = c != NULL ? c : new_settings(p, ANY_BROKER, TOPICS_PER_REQUEST);
+        c = c != NULL ? c : new_settings(p, ANY_BROKER);
         add_resource(c, CONFIG_RESOURCE_TOPIC, p->draft->topics[i].name);
         if (++count % TOPICS_PER_REQUEST == 0) {
             poll_call_send(c, 1);
@@ -196,8 +194,7 @@ static void send_topic_settings(struct poll *p)
 static void send_other_settings(struct poll *p, const struct poll_name *n)
 {
     if (n->number < 0) {
-        poll_call_send(add_resource(new_settings(p, ANY_BROKER, 1), (int8_t)-n->number, n->name),
-                       1);
+        poll_call_send(add_resource(new_settings(p, ANY_BROKER), (int8_t)-n->number, n->name), 1);
     } else {
         send_broker_settings(p, (int32_t)n->number, CONFIG_RESOURCE_LOGGERS);
     }
@@ -215,9 +212,7 @@ static void on_features(struct call *c, const void *response)
 static void send_features(struct poll *p)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_API_VERSIONS, MODEL_SETTINGS, on_features);
-    struct api_versions_request *r = c->request;
-    r->client_software_name = wire_str("barnabas");
-    r->client_software_version = wire_str(version_release());
+    *(struct api_versions_request *)c->request = poll_versions_request();
     poll_call_send(c, 3);
 }
 

@@ -102,13 +102,10 @@ static void on_listing(struct call *c, const void *response)
 /* Returns true if DescribeStatistics has shown in this poll that the list of groups is complete. */
 static bool listing_is_current(const struct poll *p)
 {
-    bool current = p->statistics.groups_confirmed && !p->is_refresh &&
-                   p->round_began_ms - p->groups_listed_ms < POLL_LISTING_EVERY_MS &&
-                   p->draft->parts[MODEL_GROUPS].state == MODEL_READ;
-    for (int i = 0; current && i < p->draft->group_count; i++) {
-        current = p->draft->groups[i].reporter == p->draft->groups[i].coordinator;
-    }
-    return current;
+    return p->statistics.groups_confirmed && !p->is_refresh &&
+           p->round_began_ms - p->groups_listed_ms < POLL_LISTING_EVERY_MS &&
+           p->draft->parts[MODEL_GROUPS].state == MODEL_READ &&
+           ARRAY_ALL(g, p->draft->groups, p->draft->group_count, g->reporter == g->coordinator);
 }
 
 void poll_request_group_list(struct poll *p)
@@ -119,11 +116,9 @@ void poll_request_group_list(struct poll *p)
     }
     p->groups_listed_ms = p->round_began_ms;
     p->listing_round = p->round;
-    for (int i = 0; i < p->draft->broker_count; i++) {
-        int32_t id = p->draft->brokers[i].id;
-        if (poll_can_call(p, id)) {
-            struct call *c = poll_call_new(p, id, WIRE_LIST_GROUPS, MODEL_GROUPS, on_listing);
-            poll_call_send(c, 0);
+    FOR_EACH(b, p->draft->brokers, p->draft->broker_count) {
+        if (poll_can_call(p, b->id)) {
+            poll_call_send(poll_call_new(p, b->id, WIRE_LIST_GROUPS, MODEL_GROUPS, on_listing), 0);
         }
     }
 }
@@ -303,7 +298,7 @@ static uint8_t *select_groups(struct poll *p)
 {
     size_t count = (size_t)p->draft->group_count;
     uint8_t *due = mem_zalloc(count + 1);
-    uint32_t *costs = mem_array(count + 1, sizeof *costs);
+    AUTO_FREE uint32_t *costs = mem_array(count + 1, sizeof *costs);
     for (size_t i = 0; i < count; i++) {
         const struct model_group *g = &p->draft->groups[i];
         bool needed = !model_group_is_current(g) || group_restore_needs_samples(g);
@@ -313,7 +308,6 @@ static uint8_t *select_groups(struct poll *p)
         costs[i] = needed && !poll_samples_only_named_groups(p) ? cost_of(p, g) : 0;
     }
     rotation_select(&p->group_rotation, costs, count, poll_budget(p), due, 1);
-    mem_free(costs);
     return due;
 }
 
@@ -372,12 +366,11 @@ void poll_request_groups(struct poll *p)
         check_listing_complete(p);
     }
     if (poll_part_in_scope(p, MODEL_MEMBERS)) {
-        uint8_t *selected = select_groups(p);
-        for (int i = 0; i < p->draft->broker_count; i++) {
-            if (poll_can_call(p, p->draft->brokers[i].id)) {
-                request_from_coordinator(p, p->draft->brokers[i].id, selected);
+        AUTO_FREE uint8_t *selected = select_groups(p);
+        FOR_EACH(b, p->draft->brokers, p->draft->broker_count) {
+            if (poll_can_call(p, b->id)) {
+                request_from_coordinator(p, b->id, selected);
             }
         }
-        mem_free(selected);
     }
 }

@@ -13,8 +13,6 @@
 #include "console/core/snapshot/shared_topics.h"
 #include "console/core/snapshot/totals.h"
 
-/* Special values of the ReplicaId field in a ListOffsets request. */
-/* Special values of the Timestamp field in a ListOffsets request. */
 enum { READ_COMMITTED = 1 }; /* A value of the IsolationLevel field in a ListOffsets request. */
 
 /* The flags in offset_sampling.marks. */
@@ -28,18 +26,17 @@ static void on_offsets(struct call *c, const void *response)
 static void request_offsets(struct poll *p, const struct list_offsets_builder *b,
                             enum offset_kind kind)
 {
-    for (size_t i = 0; i < b->count; i++) {
-        int32_t broker = b->requests[i].broker;
-        if (!poll_can_call(p, broker)) {
-            /* Skip an unavailable broker; the offsets last read from it stay on display. */
-            continue;
+    FOR_EACH(batch, b->requests, b->count) {
+        if (!poll_can_call(p, batch->broker)) {
+            continue; /* The offsets last read from it stay on display. */
         }
-        struct call *c = poll_call_new(p, broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets);
+        struct call *c =
+            poll_call_new(p, batch->broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets);
         c->kind = kind;
         int32_t replica_id =
             kind == OFFSET_REPLICA_END ? REPLICA_ID_DEBUGGING : REPLICA_ID_CONSUMER;
         int64_t at = kind == OFFSET_LOG_START ? TIMESTAMP_EARLIEST : TIMESTAMP_LATEST;
-        struct list_offsets_request *r = list_offsets_build(b, i, replica_id, at, &c->arena);
+        struct list_offsets_request *r = list_offsets_build(batch, replica_id, at, &c->arena);
         r->isolation_level = kind == OFFSET_STABLE ? READ_COMMITTED : 0;
         c->request = r;
         poll_call_send(c, kind == OFFSET_STABLE ? 2 : 1);
@@ -55,11 +52,11 @@ static void on_offsets_for_time(struct call *c, const void *response)
 static void request_offsets_for_time(struct poll *p, const struct list_offsets_builder *b,
                                      int64_t at_ms)
 {
-    for (size_t i = 0; at_ms != 0 && i < b->count; i++) {
-        struct call *c = poll_call_new(p, b->requests[i].broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS,
-                                       on_offsets_for_time);
+    FOR_EACH(batch, b->requests, at_ms != 0 ? b->count : 0) {
+        struct call *c =
+            poll_call_new(p, batch->broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets_for_time);
         c->at_ms = at_ms;
-        c->request = list_offsets_build(b, i, REPLICA_ID_CONSUMER, c->at_ms, &c->arena);
+        c->request = list_offsets_build(batch, REPLICA_ID_CONSUMER, c->at_ms, &c->arena);
         poll_call_send(c, 1);
     }
 }
@@ -74,7 +71,7 @@ static void request_lookups(struct poll *p)
         for (int i = 0; t != NULL && at >= 0 && i < t->partition_count; i++) {
             const struct model_partition *part = &t->partitions[i];
             times[at] = n->number;
-            if (part->leader != MODEL_NO_BROKER && poll_can_call(p, part->leader)) {
+            if (poll_can_call(p, part->leader)) {
                 list_offsets_builder_add(&builders[at], part->leader, t->name, part->partition);
             }
         }

@@ -1,5 +1,6 @@
 /* Polls optional partition details: eligible leader replicas, the sizes of replicas being
  * reassigned, and the newest record timestamps. Failures of these requests are ignored. */
+#include "common/wire/kafka_constants.h"
 #include "common/wire/messages/describe_log_dirs.h"
 #include "common/wire/messages/describe_topic_partitions.h"
 #include "console/base/clock.h"
@@ -52,54 +53,41 @@ static void add_reassigning(const struct model *m, struct arena *arena,
                             struct describe_log_dirs_request *r)
 {
     int32_t total = 0;
-    ITEMS_RESERVE(arena, r->topics, m->topic_count);
     r->topics.count = 0;
     for (int i = 0; i < m->topic_count && total < MAX_PARTITIONS; i++) {
-        const struct model_topic *t = &m->topics[i];
-        struct describe_log_dirs_request_topic *to = &r->topics.items[r->topics.count];
-        FOR_EACH(part, t->partitions, t->partition_count) {
-            if (!model_is_reassigning(part)) {
-                continue;
+        struct describe_log_dirs_request_topic to = {0};
+        FOR_EACH(part, m->topics[i].partitions, m->topics[i].partition_count) {
+            if (model_is_reassigning(part)) {
+                *PUSH_ITEM(arena, to.partitions) = part->partition;
             }
-            if (to->partitions.count == 0) {
-                to->topic = wire_str(arena_strdup(arena, t->name));
-                ITEMS_RESERVE(arena, to->partitions, t->partition_count);
-                r->topics.count++;
-            }
-            to->partitions.items[to->partitions.count++] = part->partition;
         }
-        total += to->partitions.count;
+        if (to.partitions.count > 0) {
+            to.topic = wire_str(arena_strdup(arena, m->topics[i].name));
+            *PUSH_ITEM(arena, r->topics) = to;
+            total += to.partitions.count;
+        }
     }
+}
+
+static void request_sizes(struct poll *p, int32_t broker)
+{
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_sizes);
+    add_reassigning(p->draft, &c->arena, c->request);
+    c->optional = true;
+    poll_call_send(c, 1);
 }
 
 void poll_request_reassignment_sizes(struct poll *p)
 {
-    bool needed = false;
     FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
-        FOR_EACH(part, t->partitions, model_active_count(t)) {
-            needed = needed || model_is_reassigning(part);
+        if (ARRAY_ANY(part, t->partitions, model_active_count(t), model_is_reassigning(part))) {
+            poll_each_broker(p, request_sizes);
+            return;
         }
-    }
-    for (int i = 0; needed && i < p->draft->broker_count; i++) {
-        int32_t id = p->draft->brokers[i].id;
-        if (!poll_can_call(p, id)) {
-            continue;
-        }
-        struct call *c = poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_sizes);
-        struct describe_log_dirs_request *r = c->request;
-        add_reassigning(p->draft, &c->arena, r);
-        c->optional = true;
-        poll_call_send(c, 1);
     }
 }
 
-enum {
-    TIMESTAMP_LARGEST = -3,
-    LOOKUP_VERSION = 7,
-    LOOKUP_RETRY_MS = 30000,
-    IDLE_CHECK_POLLS = 4,
-    LOOKUPS_PER_POLL = 2000
-};
+enum { LOOKUP_VERSION = 7, LOOKUP_RETRY_MS = 30000, IDLE_CHECK_POLLS = 4, LOOKUPS_PER_POLL = 2000 };
 
 static void add_timestamp(struct newest_record *newest, const struct model_partition *part,
                           const struct list_offsets_response_partition *found)
@@ -173,14 +161,13 @@ void poll_request_newest_records(struct poll *p)
             budget -= t->newest_record.missing_count;
         }
     }
-    for (size_t i = 0; i < b.count; i++) {
-        int32_t leader = b.requests[i].broker;
-        if (leader != MODEL_NO_BROKER && poll_can_call(p, leader)) {
+    FOR_EACH(batch, b.requests, b.count) {
+        if (poll_can_call(p, batch->broker)) {
             struct call *c =
-                poll_call_new(p, leader, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_timestamps);
+                poll_call_new(p, batch->broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_timestamps);
             c->at_ms = now_ms;
             struct list_offsets_request *request =
-                list_offsets_build(&b, i, -1, TIMESTAMP_LARGEST, &c->arena);
+                list_offsets_build(batch, REPLICA_ID_CONSUMER, TIMESTAMP_MAX, &c->arena);
             request->include_idle_time = !p->scope.standard_apis;
             c->request = request;
             c->optional = true;

@@ -9,7 +9,6 @@
  * Each response also has the broker's metadata offset, which shows whether its metadata is old.
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
 
-#include "common/base/version.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/describe_log_dirs.h"
@@ -181,10 +180,7 @@ static struct client_request
 prepare_versions(struct probe *probe, void (*done)(void *ctx, const struct client_result *result))
 {
     expect_newest_metadata(probe);
-    wire_defaults(&wire_api_versions_request, &probe->versions);
-    /* A broker remembers the name that the latest request on a connection gave. */
-    probe->versions.client_software_name = wire_str("barnabas");
-    probe->versions.client_software_version = wire_str(version_release());
+    probe->versions = poll_versions_request();
     return client_request_of(WIRE_API_VERSIONS, &probe->versions, probe->poll->request_ms, done,
                              probe);
 }
@@ -408,7 +404,7 @@ void poll_note_connect_errors(struct poll *p)
 
 void poll_free_probes(struct poll *p)
 {
-    LIST_FOREACH(node, &p->probes) {
-        probe_free(CONTAINER_OF(node, struct probe, link));
+    LIST_FOREACH_ENTRY(probe, &p->probes, struct probe, link) {
+        probe_free(probe);
     }
 }

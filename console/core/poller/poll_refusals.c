@@ -6,7 +6,6 @@
  * proxy may refuse by closing the connection, which also fails the other requests on it. All are
  * repeated, and each suspect on a connection of its own. Only a prompt close of that connection
  * counts as a refusal. */
-#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_configs.h"
@@ -45,9 +44,7 @@ struct admin_client *poll_route_call(struct call *c, struct client_request *requ
     }
     /* The operator may refresh because of a new ACL. */
     if (uv_now(p->loop) < r->retry_ms && !(p->is_refresh && is_authorization_error(r->code))) {
-        WIRE_MESSAGE(api_versions_request, versions);
-        versions.client_software_name = wire_str("barnabas");
-        versions.client_software_version = wire_str(version_release());
+        struct api_versions_request versions = poll_versions_request();
         request->api_key = WIRE_API_VERSIONS;
         request->body = arena_dup(&c->arena, &versions, sizeof versions);
         c->is_replaced = true;

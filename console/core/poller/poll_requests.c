@@ -1,5 +1,6 @@
 /* Requests the cluster's metadata, and begins each stage of a poll. poller.h describes their order.
  */
+#include "common/base/version.h"
 #include "common/wire/acl_operations.h"
 #include "common/wire/kafka_constants.h"
 #include "common/wire/messages/describe_cluster.h"
@@ -43,6 +44,24 @@ static void on_cluster(struct call *c, const void *response)
 bool poll_can_call(const struct poll *p, int32_t broker)
 {
     return model_broker_is_alive(p->draft, broker) && !poll_has_overdue_call(p, broker);
+}
+
+void poll_each_broker(struct poll *p, void (*request)(struct poll *p, int32_t broker))
+{
+    FOR_EACH(b, p->draft->brokers, p->draft->broker_count) {
+        if (poll_can_call(p, b->id)) {
+            request(p, b->id);
+        }
+    }
+}
+
+struct api_versions_request poll_versions_request(void)
+{
+    /* A broker remembers the name that the latest request on a connection gave. */
+    WIRE_MESSAGE(api_versions_request, request);
+    request.client_software_name = wire_str("barnabas");
+    request.client_software_version = wire_str(version_release());
+    return request;
 }
 
 void poll_request_controllers(struct poll *p)

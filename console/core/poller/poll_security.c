@@ -156,24 +156,25 @@ static void on_quotas(struct call *c, const void *response)
     security_sort(&m->security.entries[SECURITY_QUOTA]);
 }
 
+const struct describe_acls_request poll_all_acls = {.resource_type_filter = ACL_ANY,
+                                                    .resource_name_filter.size = -1,
+                                                    .pattern_type_filter = ACL_ANY,
+                                                    .principal_filter.size = -1,
+                                                    .host_filter.size = -1,
+                                                    .operation = ACL_ANY,
+                                                    .permission_type = ACL_ANY};
+
 void poll_request_security(struct poll *p)
 {
     static const struct describe_user_scram_credentials_request all_users = {.users.count = 0};
     static const struct describe_client_quotas_request all_quotas = {.strict = false};
-    static const struct describe_acls_request all_acls = {.resource_type_filter = ACL_ANY,
-                                                          .resource_name_filter.size = -1,
-                                                          .pattern_type_filter = ACL_ANY,
-                                                          .principal_filter.size = -1,
-                                                          .host_filter.size = -1,
-                                                          .operation = ACL_ANY,
-                                                          .permission_type = ACL_ANY};
     static const struct listing {
         int16_t api_key;
         int16_t min_version;
         const void *request;
         void (*handler)(struct call *c, const void *response);
     } listings[] = {{WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &all_users, on_users},
-                    {WIRE_DESCRIBE_ACLS, 1, &all_acls, on_acls},
+                    {WIRE_DESCRIBE_ACLS, 1, &poll_all_acls, on_acls},
                     {WIRE_DESCRIBE_CLIENT_QUOTAS, 0, &all_quotas, on_quotas}};
     for (int kind = 0; kind < (int)ARRAY_LENGTH(listings); kind++) {
         const struct listing *l = &listings[kind];

@@ -12,8 +12,7 @@ static void on_tiered_offsets(struct call *c, const void *response)
     apply_tiered_offsets(c->poll->draft, c->at_ms, response);
 }
 
-static void request_tiered_offsets(struct poll *p, const struct list_offsets_builder *b,
-                                   size_t index)
+static void request_tiered_offsets(struct poll *p, const struct list_offsets_batch *batch)
 {
     /* In this order, no offset exceeds the next one (KIP-405, KIP-1005). */
     static const struct {
@@ -21,13 +20,13 @@ static void request_tiered_offsets(struct poll *p, const struct list_offsets_bui
         int16_t min_version;
     } lookups[] = {
         {TIMESTAMP_EARLIEST_LOCAL, 8}, {TIMESTAMP_LATEST_TIERED, 9}, {TIMESTAMP_LATEST, 1}};
-    for (size_t i = 0; i < sizeof lookups / sizeof *lookups; i++) {
-        struct call *c = poll_call_new(p, b->requests[index].broker, WIRE_LIST_OFFSETS,
-                                       MODEL_LOG_DIRS, on_tiered_offsets);
-        c->at_ms = lookups[i].timestamp;
-        c->request = list_offsets_build(b, index, -1, c->at_ms, &c->arena);
+    FOR_EACH(lookup, lookups, ARRAY_LENGTH(lookups)) {
+        struct call *c =
+            poll_call_new(p, batch->broker, WIRE_LIST_OFFSETS, MODEL_LOG_DIRS, on_tiered_offsets);
+        c->at_ms = lookup->timestamp;
+        c->request = list_offsets_build(batch, REPLICA_ID_CONSUMER, c->at_ms, &c->arena);
         c->optional = true;
-        poll_call_send(c, lookups[i].min_version);
+        poll_call_send(c, lookup->min_version);
     }
 }
 
@@ -40,14 +39,12 @@ static void request_follower_setting(struct poll *p, int32_t broker)
 {
     struct call *c =
         poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_LOG_DIRS, on_follower_setting);
-    struct wire_str key = wire_str(SKIPS_TIERED_SEGMENTS_SETTING);
-    struct describe_configs_request_resource resource = {
-        .resource_type = CONFIG_RESOURCE_BROKER,
-        .resource_name = wire_str(arena_printf(&c->arena, "%d", (int)broker)),
-        .configuration_keys = {arena_dup(&c->arena, &key, sizeof key), 1}};
     struct describe_configs_request *r = c->request;
-    r->resources.items = arena_dup(&c->arena, &resource, sizeof resource);
-    r->resources.count = 1;
+    struct describe_configs_request_resource *resource = ITEMS_NEW(&c->arena, r->resources, 1);
+    resource->resource_type = CONFIG_RESOURCE_BROKER;
+    resource->resource_name = wire_str(arena_printf(&c->arena, "%d", (int)broker));
+    *ITEMS_NEW(&c->arena, resource->configuration_keys, 1) =
+        wire_str(SKIPS_TIERED_SEGMENTS_SETTING);
     c->optional = true;
     poll_call_send(c, 1);
 }
@@ -59,17 +56,16 @@ void poll_request_tiering(struct poll *p)
     if (p->log_dirs_round != p->round || !tiering_is_used(m)) {
         return;
     }
-    for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; m->topics[i].is_tiered && j < m->topics[i].partition_count; j++) {
-            const struct model_partition *part = &m->topics[i].partitions[j];
+    FOR_EACH(t, m->topics, m->topic_count) {
+        FOR_EACH(part, t->partitions, t->is_tiered ? t->partition_count : 0) {
             if (!model_partition_is_reported(part)) {
                 list_offsets_builder_add(&b, part->leader, part->topic->name, part->partition);
             }
         }
     }
-    for (size_t i = 0; i < b.count; i++) {
-        if (poll_can_call(p, b.requests[i].broker)) {
-            request_tiered_offsets(p, &b, i);
+    FOR_EACH(batch, b.requests, b.count) {
+        if (poll_can_call(p, batch->broker)) {
+            request_tiered_offsets(p, batch);
         }
     }
     list_offsets_builder_free(&b);

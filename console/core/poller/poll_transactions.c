@@ -55,15 +55,12 @@ static void send_producers(struct poll *p, const struct list_offsets_batch *batc
 {
     struct call *c = new_call(p, batch->broker, WIRE_DESCRIBE_PRODUCERS, on_producers);
     struct describe_producers_request *r = c->request;
-    ITEMS_RESERVE(&c->arena, r->topics, batch->count);
-    FOR_EACH(from, batch->topics, batch->count) {
-        int32_t *indexes = arena_array(&c->arena, from->count, sizeof *indexes);
-        for (size_t j = 0; j < from->count; j++) {
-            indexes[j] = from->partitions[j].partition_index;
+    FOR_EACH_ITEM(from, batch->request.topics) {
+        struct describe_producers_request_topic *to = PUSH_ITEM(&c->arena, r->topics);
+        to->name = wire_str(arena_strdup(&c->arena, from->name.data));
+        FOR_EACH_ITEM(partition, from->partitions) {
+            *PUSH_ITEM(&c->arena, to->partition_indexes) = partition->partition_index;
         }
-        r->topics.items[r->topics.count++] = (struct describe_producers_request_topic){
-            .name = wire_str(arena_strdup(&c->arena, from->name)),
-            .partition_indexes = {indexes, (int32_t)from->count}};
     }
     poll_call_send(c, 0);
 }
@@ -81,9 +78,9 @@ static int request_producers(struct poll *p, struct partition_set *set)
             count++;
         }
     }
-    for (size_t i = 0; i < by_leader.count; i++) {
-        if (poll_can_call(p, by_leader.requests[i].broker)) {
-            send_producers(p, &by_leader.requests[i]);
+    FOR_EACH(batch, by_leader.requests, by_leader.count) {
+        if (poll_can_call(p, batch->broker)) {
+            send_producers(p, batch);
         }
     }
     list_offsets_builder_free(&by_leader);
@@ -187,10 +184,8 @@ static void request_listing(struct poll *p, int32_t broker)
     if (s->count > 0 && (!shown || s->omit_idle)) {
         struct call *c = new_call(p, broker, WIRE_LIST_TRANSACTIONS, on_listing);
         struct list_transactions_request *r = c->request;
-        r->producer_id_filters.items = arena_array(&c->arena, s->count, sizeof(int64_t));
-        for (size_t i = 0; i < s->count; i++) {
-            r->producer_id_filters.items[r->producer_id_filters.count++] =
-                s->producers[i]->value.producer_id;
+        FOR_EACH(producer, s->producers, s->count) {
+            *PUSH_ITEM(&c->arena, r->producer_id_filters) = (*producer)->value.producer_id;
         }
         poll_call_send(c, 0);
     }
@@ -207,19 +202,14 @@ static void request_descriptions(struct poll *p, int32_t broker)
 {
     const struct transaction_scan *s = &p->transactions.scan;
     struct call *c = NULL;
-    struct describe_transactions_request *r = NULL;
     for (size_t i = 0; i < s->count; i++) {
         const struct model_transaction *t = &s->producers[i]->value;
-        if (t->coordinator != broker) {
-            continue;
+        if (t->coordinator == broker) {
+            c = c != NULL ? c : new_call(p, broker, WIRE_DESCRIBE_TRANSACTIONS, on_descriptions);
+            struct describe_transactions_request *r = c->request;
+            *PUSH_ITEM(&c->arena, r->transactional_ids) =
+                wire_str(arena_strdup(&c->arena, t->name));
         }
-        if (r == NULL) {
-            c = new_call(p, broker, WIRE_DESCRIBE_TRANSACTIONS, on_descriptions);
-            r = c->request;
-            r->transactional_ids.items = arena_array(&c->arena, s->count, sizeof(struct wire_str));
-        }
-        r->transactional_ids.items[r->transactional_ids.count++] =
-            wire_str(arena_strdup(&c->arena, t->name));
     }
     if (c != NULL) {
         poll_call_send(c, 0);
@@ -254,23 +244,18 @@ static void on_acls(struct call *c, const void *response)
     }
     struct call *probe = new_call(c->poll, ANY_BROKER, WIRE_DESCRIBE_TRANSACTIONS, on_probe);
     struct describe_transactions_request *r = probe->request;
-    struct wire_str *ids =
-        arena_array(&probe->arena, (size_t)acls->resources.count + 1, sizeof *ids);
-    ids[0] = wire_str(unused_id);
-    for (int32_t i = 0; i < acls->resources.count; i++) {
-        struct wire_str name = acls->resources.items[i].resource_name;
-        ids[i + 1] = wire_str(
-            arena_printf(&probe->arena, "%.*s%s", (int)name.size, name.data,
-                         acls->resources.items[i].pattern_type == ACL_PREFIXED ? unused_id : ""));
+    *PUSH_ITEM(&probe->arena, r->transactional_ids) = wire_str(unused_id);
+    FOR_EACH_ITEM(pattern, acls->resources) {
+        const char *id = arena_printf(&probe->arena, "%.*s%s", (int)pattern->resource_name.size,
+                                      pattern->resource_name.data,
+                                      pattern->pattern_type == ACL_PREFIXED ? unused_id : "");
+        *PUSH_ITEM(&probe->arena, r->transactional_ids) = wire_str(id);
     }
-    r->transactional_ids.items = ids;
-    r->transactional_ids.count = acls->resources.count + 1;
     poll_call_send(probe, 0);
 }
 
 static void recheck_unowned(struct poll *p)
 {
-    enum { ANY = 1 }; /* The wildcard of each enumeration in an ACL filter. */
     const struct transaction_scan *s = &p->transactions.scan;
     struct partition_set set = {0};
     bool any_unlisted = false;
@@ -286,25 +271,10 @@ static void recheck_unowned(struct poll *p)
     request_producers(p, &set);
     if (any_unlisted) {
         struct call *c = new_call(p, ANY_BROKER, WIRE_DESCRIBE_ACLS, on_acls);
-        *(struct describe_acls_request *)c->request =
-            (struct describe_acls_request){.resource_type_filter = ACL_TRANSACTIONAL_ID,
-                                           .resource_name_filter = WIRE_STR_NULL,
-                                           .pattern_type_filter = ANY,
-                                           .principal_filter = WIRE_STR_NULL,
-                                           .host_filter = WIRE_STR_NULL,
-                                           .operation = ANY,
-                                           .permission_type = ANY};
+        struct describe_acls_request *r = c->request;
+        *r = poll_all_acls;
+        r->resource_type_filter = ACL_TRANSACTIONAL_ID;
         poll_call_send(c, 1);
-    }
-}
-
-static void request_from_each_broker(struct poll *p,
-                                     void (*request)(struct poll *p, int32_t broker))
-{
-    for (int i = 0; i < p->draft->broker_count; i++) {
-        if (poll_can_call(p, p->draft->brokers[i].id)) {
-            request(p, p->draft->brokers[i].id);
-        }
     }
 }
 
@@ -313,9 +283,9 @@ void poll_request_transactions(struct poll *p, enum stage stage)
     if (stage == STAGE_LEADERS) {
         begin_scan(p);
     } else if (stage == STAGE_FOLLOWERS) {
-        request_from_each_broker(p, request_listing);
+        poll_each_broker(p, request_listing);
     } else if (stage == STAGE_WATERMARKS) {
-        request_from_each_broker(p, request_descriptions);
+        poll_each_broker(p, request_descriptions);
     } else if (stage == STAGE_BACKLOGS) {
         recheck_unowned(p);
     }

@@ -63,18 +63,9 @@ static void set_part_error(struct poll *p, enum model_part_id part, const char *
     }
 }
 
-static size_t late_index(const struct poll *p, int32_t broker)
-{
-    size_t i = 0;
-    while (i < p->late_count && p->late[i] != broker) {
-        i++;
-    }
-    return i;
-}
-
 static bool broker_is_late(const struct poll *p, int32_t broker)
 {
-    return late_index(p, broker) < p->late_count;
+    return ARRAY_CONTAINS(p->late, p->late_count, broker);
 }
 
 /* Reports a slow request as timed out, but only during the first poll after startup. Later polls
@@ -126,9 +117,9 @@ void poll_keep_error(const struct call *c)
 
 static void clear_late(struct poll *p, int32_t broker)
 {
-    size_t at = late_index(p, broker);
-    if (at < p->late_count) {
-        p->late[at] = p->late[--p->late_count];
+    int32_t *late = ARRAY_FIND(id, p->late, p->late_count, *id == broker);
+    if (late != NULL) {
+        *late = p->late[--p->late_count];
     }
 }
 
@@ -161,16 +152,12 @@ static void start_round(struct poll *p);
 
 void poll_count_request(struct poll *p, int32_t broker)
 {
-    size_t i = 0;
-    p->sent++;
-    while (i < p->sent_to_count && p->sent_to[i].broker != broker) {
-        i++;
+    struct poll_sent *sent = ARRAY_FIND(s, p->sent_to, p->sent_to_count, s->broker == broker);
+    if (sent == NULL) {
+        sent = MEM_PUSH(p->sent_to, p->sent_to_count, p->sent_to_capacity);
+        *sent = (struct poll_sent){broker, 0};
     }
-    if (i == p->sent_to_count) {
-        *MEM_PUSH(p->sent_to, p->sent_to_count, p->sent_to_capacity) =
-            (struct poll_sent){broker, 0};
-    }
-    p->sent_to[i].count++;
+    sent->count++;
 }
 
 /* Returns the minimum time between the starts of two polls that keeps every broker below
@@ -236,14 +223,13 @@ int64_t poll_budget(const struct poll *p)
     enum { MAX_PERIOD_MS = 10000 };
     int64_t period_ms = MIN(p->period_ms, MAX_PERIOD_MS);
     int64_t budget = POLL_BUDGET_PER_BROKER_S * period_ms * p->draft->broker_count / 1000;
-    return p->scope.everything ? INT64_MAX : budget > POLL_MIN_BUDGET ? budget : POLL_MIN_BUDGET;
+    return p->scope.everything ? INT64_MAX : MAX(budget, POLL_MIN_BUDGET);
 }
 
 static int64_t sweep_ms(const struct poll *p)
 {
     enum { MAX_SWEEP_MS = 3600000 };
-    int64_t polls = p->sampling.all.polls;
-    polls = MAX(p->group_rotation.polls, polls);
+    int64_t polls = MAX(p->group_rotation.polls, p->sampling.all.polls);
     int64_t total_ms = polls > 1 ? polls * p->period_ms : 0;
     return MIN(total_ms, MAX_SWEEP_MS);
 }
@@ -424,7 +410,7 @@ static void next_stage(struct poll *p)
         } else if (p->round_error[0] == '\0') {
             const char *why = p->draft->parts[MODEL_CLUSTER].error;
             snprintf(p->round_error, sizeof p->round_error, "%s",
-                     why != NULL ? why : "no broker is responding");
+                     text_or(why, "no broker is responding"));
         }
         handle_unreachable(p);
         end_round(p);
@@ -550,11 +536,11 @@ static void start_round(struct poll *p)
     group_listing_free(&p->listing);
     uint64_t now = uv_now(p->loop);
     if (p->round > 0 && now > p->round_began_ms && !p->on_demand) {
-        p->draft->request_rate_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
+        int64_t sent = ARRAY_SUM(int64_t, s, p->sent_to, p->sent_to_count, s->count);
+        p->draft->request_rate_milli = sent * 1000000 / (int64_t)(now - p->round_began_ms);
     }
     p->period_ms =
         p->round > 0 && !p->on_demand ? (int64_t)(now - p->round_began_ms) : p->interval_ms;
-    p->sent = 0;
     p->sent_to_count = 0;
     p->round++;
     p->round_began_ms = now;
@@ -796,8 +782,8 @@ void poll_free(struct poll *p)
         admin_client_free(refusal->client);
     }
     poll_free_probes(p);
-    LIST_FOREACH(node, &p->calls) {
-        call_free(CONTAINER_OF(node, struct call, link));
+    LIST_FOREACH_ENTRY(c, &p->calls, struct call, link) {
+        call_free(c);
     }
     poll_scope_free(&p->scope);
     poll_scope_free(&p->next_scope);

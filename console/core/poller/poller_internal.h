@@ -6,6 +6,9 @@
 /* Sends the requests for one stage of a poll (see poller.h) and counts them in p->outstanding. */
 void poll_stage_begin(struct poll *p, enum stage stage);
 bool poll_wants_links(const struct poll *p);
+/* Calls `request` for each broker for which poll_can_call() holds. */
+void poll_each_broker(struct poll *p, void (*request)(struct poll *p, int32_t broker));
+struct api_versions_request poll_versions_request(void);
 
 /* Returns how many partitions each rotation may give a turn in this poll. */
 int64_t poll_budget(const struct poll *p);
@@ -58,6 +61,7 @@ struct client_result poll_review_result(struct call *c, const struct client_resu
 /* Requests the set-aside items if the scope has them, and otherwise their totals now and then. */
 void poll_request_set_aside(struct poll *p);
 /* See poll_security.c. */
+extern const struct describe_acls_request poll_all_acls;
 void poll_request_security(struct poll *p);
 void poll_read_identities(struct poll *p);
 /* See poll_backlog.c and poll_controller.c. */

@@ -672,8 +672,8 @@ static void test_list_offsets_grouped_by_broker(void **state)
     list_offsets_builder_add(&b, 1, "a", 1);
     list_offsets_builder_add(&b, 1, "b", 0);
     assert_int_equal(b.count, 2);
-    const struct list_offsets_request *end = list_offsets_build(&b, 0, -2, -1, &arena);
-    const struct list_offsets_request *start = list_offsets_build(&b, 0, -1, -2, &arena);
+    const struct list_offsets_request *end = list_offsets_build(&b.requests[0], -2, -1, &arena);
+    const struct list_offsets_request *start = list_offsets_build(&b.requests[0], -1, -2, &arena);
     assert_int_equal(end->topics.count, 2);
     assert_int_equal(end->topics.items[0].partitions.count, 2);
     assert_int_equal(end->topics.items[0].partitions.items[1].timestamp, -1);

@@ -8,60 +8,49 @@ static struct list_offsets_batch *request_for(struct list_offsets_builder *b, in
             return r;
         }
     }
-    struct list_offsets_batch *r = MEM_PUSH(b->requests, b->count, b->capacity);
-    *r = (struct list_offsets_batch){.broker = broker};
+    struct list_offsets_batch *r = ARENA_PUSH(&b->arena, b->requests, b->count);
+    r->broker = broker;
     return r;
 }
 
 void list_offsets_builder_add(struct list_offsets_builder *b, int32_t broker, const char *topic,
                               int32_t partition)
 {
-    struct list_offsets_batch *r = request_for(b, broker);
-    struct list_offsets_topic *t = r->count == 0 ? NULL : &r->topics[r->count - 1];
-    if (t == NULL || strcmp(t->name, topic) != 0) {
-        t = MEM_PUSH(r->topics, r->count, r->capacity);
-        *t = (struct list_offsets_topic){.name = topic};
+    struct list_offsets_batch *batch = request_for(b, broker);
+    auto topics = &batch->request.topics;
+    if (topics->count == 0 || !wire_str_is(topics->items[topics->count - 1].name, topic)) {
+        PUSH_ITEM(&b->arena, *topics)->name = wire_str(topic);
     }
-    *MEM_PUSH(t->partitions, t->count, t->capacity) = (struct list_offsets_request_partition){
-        .partition_index = partition,
-        .current_leader_epoch = -1,
-    };
-    r->partition_count++;
+    *PUSH_ITEM(&b->arena, topics->items[topics->count - 1].partitions) =
+        (struct list_offsets_request_partition){.partition_index = partition,
+                                                .current_leader_epoch = -1};
+    batch->partition_count++;
 }
 
-struct list_offsets_request *list_offsets_build(const struct list_offsets_builder *b, size_t index,
+struct list_offsets_request *list_offsets_build(const struct list_offsets_batch *batch,
                                                 int32_t replica_id, int64_t timestamp,
                                                 struct arena *arena)
 {
-    ASSERT(index < b->count);
-    const struct list_offsets_batch *from = &b->requests[index];
     struct list_offsets_request *r = arena_alloc(arena, sizeof *r);
     wire_defaults(&wire_list_offsets_request, r);
     r->replica_id = replica_id;
     r->timeout_ms = 5000;
-    ITEMS_NEW(arena, r->topics, from->count);
-    for (size_t i = 0; i < from->count; i++) {
-        r->topics.items[i].name = wire_str(arena_strdup(arena, from->topics[i].name));
-        const struct list_offsets_topic *t = &from->topics[i];
-        struct list_offsets_request_partition *partitions =
-            arena_dup(arena, t->partitions, t->count * sizeof *partitions);
-        for (size_t j = 0; j < t->count; j++) {
-            partitions[j].timestamp = timestamp;
+    struct list_offsets_request_topic *to =
+        ITEMS_NEW(arena, r->topics, batch->request.topics.count);
+    FOR_EACH_ITEM(from, batch->request.topics) {
+        to->name = wire_str(arena_strdup(arena, from->name.data));
+        ITEMS_NEW_EXACT(arena, to->partitions, from->partitions.count);
+        for (int32_t i = 0; i < from->partitions.count; i++) {
+            to->partitions.items[i] = from->partitions.items[i];
+            to->partitions.items[i].timestamp = timestamp;
         }
-        r->topics.items[i].partitions.items = partitions;
-        r->topics.items[i].partitions.count = (int32_t)t->count;
+        to++;
     }
     return r;
 }
 
 void list_offsets_builder_free(struct list_offsets_builder *b)
 {
-    for (size_t i = 0; i < b->count; i++) {
-        for (size_t j = 0; j < b->requests[i].count; j++) {
-            mem_free(b->requests[i].topics[j].partitions);
-        }
-        mem_free(b->requests[i].topics);
-    }
-    mem_free(b->requests);
-    memset(b, 0, sizeof *b);
+    arena_free(&b->arena);
+    *b = (struct list_offsets_builder){0};
 }
