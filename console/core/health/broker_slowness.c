@@ -160,7 +160,8 @@ static void flag_slow_replicas(const struct model *m, struct model_partition *p)
 
 static void measure_followers(struct model *draft, const struct model *previous)
 {
-    struct worst_replica *worst = mem_array((size_t)draft->broker_count + 1, sizeof *worst);
+    AUTO_FREE struct worst_replica *worst =
+        mem_array((size_t)draft->broker_count + 1, sizeof *worst);
     for (int i = 0; i < draft->topic_count; i++) {
         for (int j = 0; j < model_active_count(&draft->topics[i]); j++) {
             find_worst_replicas(draft, previous, &draft->topics[i].partitions[j], worst);
@@ -177,7 +178,6 @@ static void measure_followers(struct model *draft, const struct model *previous)
             s->slow_partition = p->partition;
         }
     }
-    mem_free(worst);
     FOR_EACH(t, draft->topics, draft->topic_count) {
         FOR_EACH_MUTABLE(p, t->partitions, model_active_count(t)) {
             flag_slow_replicas(draft, p);

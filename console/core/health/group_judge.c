@@ -564,7 +564,9 @@ static enum group_cause (*const rules[])(const struct facts *f, struct group_dia
     judge_cluster, judge_mirror,  judge_deliveries, judge_refusal, judge_loop,
     judge_wait,    judge_absence, judge_restore,    judge_progress};
 
-struct group_diagnosis group_judge(const struct model *m, const struct model_group *g)
+/* A pure function. It reads only the time and the partitions that the group uses from `m`.
+ * The diagnosis that `g` already has lowers the limits for keeping it. */
+static struct group_diagnosis group_judge(const struct model *m, const struct model_group *g)
 {
     /* A group whose coordinator is silent is judged as of its last sample. */
     int64_t read_ms = MAX(g->offsets_read_ms, g->members_read_ms);

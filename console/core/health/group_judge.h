@@ -11,9 +11,6 @@ enum {
     GROUP_DEAD_MEMBER_MS = 48000
 };
 
-/* A pure function. It reads only the time and the partitions that the group uses from `m`.
- * The diagnosis that `g` already has lowers the limits for keeping it. */
-struct group_diagnosis group_judge(const struct model *m, const struct model_group *g);
 /* Stores the diagnosis of every group. */
 void group_judge_all(struct model *draft);
 /* Returns true if a few more samples may give the group a more exact diagnosis. */

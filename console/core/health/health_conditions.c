@@ -84,16 +84,6 @@ static int64_t count_damage(const struct model *m, enum model_reason_id reason)
     return count;
 }
 
-static int64_t count_unrepairable(const struct model *m)
-{
-    return count_damage(m, MODEL_REASON_UNREPAIRABLE);
-}
-
-static int64_t count_repairing(const struct model *m)
-{
-    return count_damage(m, MODEL_REASON_REPAIRING);
-}
-
 static int64_t count_hanging(const struct model *m)
 {
     return transactions_count(m, TRANSACTION_HANGING);
@@ -375,7 +365,7 @@ static const struct health_condition table[] = {
         .cause = "no reachable replica has an intact copy; reads there fail",
         .advice = "see: barnabas partition list --damage",
         .view = "damage", .name = "unrepairable",
-        .count = count_unrepairable, .describe_each = damage_causes,
+        .count_of = count_damage, .describe_each = damage_causes,
         .alerts[0] = {.name = "BarnabasUnrepairableDamage", .duration = "1m",
             .expr = "barnabas_damaged_range_bytes{state!=\"repairing\"}",
             .summary = "{{ $labels.instance }} cannot read or repair offsets "
@@ -586,7 +576,7 @@ static const struct health_condition table[] = {
         .cause = "stored records failed their checksum",
         .advice = "check the disk for errors",
         .view = "damage", .name = "repairing",
-        .count = count_repairing, .describe_each = damage_causes,
+        .count_of = count_damage, .describe_each = damage_causes,
         .alerts[0] = {.name = "BarnabasDamageRepairing",
             .expr = "barnabas_damaged_ranges{state=\"repairing\"} > 0",
             .summary = "{{ $labels.instance }} is repairing {{ $value }} damaged range(s).",

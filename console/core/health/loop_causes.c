@@ -258,13 +258,8 @@ static bool have_same_origin(const struct health_report *x, const struct health_
 }
 
 /* Nodes that a client fills come before those that only follow, and then the lowest id. */
-static int compare_reports(const void *left, const void *right)
-{
-    const struct health_report *a = left;
-    const struct health_report *b = right;
-    int order = is_filled_by_client(b) - is_filled_by_client(a);
-    return order != 0 ? order : (a->node > b->node) - (a->node < b->node);
-}
+DEFINE_ORDER(compare_reports, struct health_report,
+             COMPARE(is_filled_by_client(b), is_filled_by_client(a)), COMPARE(a->node, b->node));
 
 static bool applies(const struct model *m, const struct health_report *report)
 {

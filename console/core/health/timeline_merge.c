@@ -1,6 +1,7 @@
 #include "console/core/health/timeline_merge.h"
 
 #include "console/core/health/incidents.h"
+#include "console/core/snapshot/fields.h"
 
 enum {
     ACTIVITY_BUCKETS = 1021,
@@ -94,13 +95,10 @@ struct timeline *timeline_merge(const struct timeline *old, const struct model_e
     count =
         drop_excess(all, count, class_limit, class_limit / ACTIVITY_SHARES, &t->dropped_until_ms);
     count = drop_excess(all, count, class_limit, 0, &t->dropped_until_ms);
-    t->events = arena_array(&t->arena, (size_t)count, sizeof *t->events);
-    FOR_EACH(e, all, count) {
-        struct model_event *copy = &t->events[t->event_count++];
-        *copy = *e;
-        copy->object = arena_strdup(&t->arena, e->object);
-        copy->what = arena_strdup(&t->arena, e->what);
-        copy->selected_by = arena_strdup_or_null(&t->arena, e->selected_by);
+    t->events = arena_dup(&t->arena, all, (size_t)count * sizeof *all);
+    t->event_count = count;
+    FOR_EACH_MUTABLE(e, t->events, count) {
+        fields_copy(&t->arena, &event_fields, e);
     }
     incidents_group(t);
     return t;

@@ -62,21 +62,20 @@ static const char *broker_state(const struct model_broker *b)
 
 static void compare_brokers(struct comparison *c)
 {
-    char name[32];
     FOR_EACH(b, c->after->brokers, c->after->broker_count) {
         const struct model_broker *previous = model_find_broker(c->before, b->id);
         bool is_reported = c->has_history && (previous == NULL || !previous->alive || !b->alive);
         if (!is_reported && strcmp(broker_state(previous), broker_state(b)) != 0) {
-            snprintf(name, sizeof name, "broker %d", (int)b->id);
             events_add(c,
                        strcmp(broker_state(b), "up") == 0 ? MODEL_HEALTH_OK : MODEL_HEALTH_WARNING,
-                       name, "%s -> %s", broker_state(previous), broker_state(b));
+                       TEXT_FORMAT("broker %d", (int)b->id), "%s -> %s", broker_state(previous),
+                       broker_state(b));
         }
     }
     FOR_EACH(previous, c->before->brokers, c->before->broker_count) {
         if (model_find_broker(c->after, previous->id) == NULL) {
-            snprintf(name, sizeof name, "broker %d", (int)previous->id);
-            events_add(c, MODEL_HEALTH_WARNING, name, "%s -> removed", broker_state(previous));
+            events_add(c, MODEL_HEALTH_WARNING, TEXT_FORMAT("broker %d", (int)previous->id),
+                       "%s -> removed", broker_state(previous));
         }
     }
 }
@@ -117,11 +116,10 @@ static void compare_damage(struct comparison *c, const struct model_broker *b)
              MODEL_HEALTH_WARNING},
             {"derived files rebuilt", old->rebuilt_files, now->rebuilt_files,
              MODEL_HEALTH_WARNING}};
-        for (size_t k = 0; k < sizeof counters / sizeof *counters; k++) {
-            if (model_known(counters[k].old_count) &&
-                counters[k].new_count > counters[k].old_count) {
-                events_add(c, counters[k].severity, name, "%s: %s", counters[k].label,
-                           TEXT_COUNT(counters[k].new_count - counters[k].old_count));
+        FOR_EACH(counter, counters, ARRAY_LENGTH(counters)) {
+            if (model_known(counter->old_count) && counter->new_count > counter->old_count) {
+                events_add(c, counter->severity, name, "%s: %s", counter->label,
+                           TEXT_COUNT(counter->new_count - counter->old_count));
             }
         }
     }
@@ -170,27 +168,16 @@ static bool should_list(struct comparison *c, enum change kind, enum model_healt
     return false;
 }
 
-static char *broker_name(int32_t id, char out[16])
+static enum model_health judge_leader(int32_t leader)
 {
-    if (id == MODEL_NO_BROKER) {
-        snprintf(out, 16, "none");
-    } else {
-        snprintf(out, 16, "%d", (int)id);
-    }
-    return out;
+    return leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK;
 }
 
-static void compare_leader(struct comparison *c, const struct model_partition *previous,
-                           const struct model_partition *p, const char *name)
+static void add_leader_event(struct comparison *c, const char *object, int32_t from, int32_t to)
 {
-    char from[16];
-    char to[16];
-    enum model_health severity =
-        p->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK;
-    if (previous->leader != p->leader && should_list(c, CHANGE_LEADER, severity)) {
-        events_add(c, severity, name, "leader %s -> %s", broker_name(previous->leader, from),
-                   broker_name(p->leader, to));
-    }
+    events_add(c, judge_leader(to), object, "leader %s -> %s",
+               from == MODEL_NO_BROKER ? "none" : TEXT_NUMBER(from),
+               to == MODEL_NO_BROKER ? "none" : TEXT_NUMBER(to));
 }
 
 /* Returns true if the partition's leader, replicas and ISR are the same as in the previous poll.
@@ -212,7 +199,9 @@ static void compare_partition(struct comparison *c, const struct model_partition
     char from[64];
     char to[64];
     snprintf(name, sizeof name, "%s-%d", p->topic->name, (int)p->partition);
-    compare_leader(c, previous, p, name);
+    if (previous->leader != p->leader && should_list(c, CHANGE_LEADER, judge_leader(p->leader))) {
+        add_leader_event(c, name, previous->leader, p->leader);
+    }
     if (!same_ids(previous, p, false) && should_list(c, CHANGE_MOVE, MODEL_HEALTH_OK)) {
         events_add(c, MODEL_HEALTH_OK, name, "replicas %s -> %s",
                    format_replica_ids(previous, false, from), format_replica_ids(p, false, to));
@@ -328,15 +317,10 @@ static void compare_groups(struct comparison *c)
 
 static void compare_quorum(struct comparison *c)
 {
-    const struct model_quorum *previous = &c->before->quorum;
-    const struct model_quorum *q = &c->after->quorum;
-    char from[16];
-    char to[16];
+    int32_t previous = c->before->quorum.leader;
     if (!c->has_history && c->before->parts[MODEL_QUORUM].read_ms != 0 &&
-        previous->leader != q->leader) {
-        events_add(c, q->leader == MODEL_NO_BROKER ? MODEL_HEALTH_CRITICAL : MODEL_HEALTH_OK,
-                   "quorum", "leader %s -> %s", broker_name(previous->leader, from),
-                   broker_name(q->leader, to));
+        previous != c->after->quorum.leader) {
+        add_leader_event(c, "quorum", previous, c->after->quorum.leader);
     }
 }
 

@@ -16,10 +16,7 @@ void outage_ids_text(const int32_t *ids, int count, char out[TEXT_MAX])
 
 static void insert_id(int32_t *ids, int *count, int32_t id)
 {
-    int at = 0;
-    while (at < *count && ids[at] < id) {
-        at++;
-    }
+    int at = BISECT(i, *count, ids[i] < id);
     if (at == *count || ids[at] != id) {
         memmove(ids + at + 1, ids + at, (size_t)((*count)++ - at) * sizeof *ids);
         ids[at] = id;
@@ -32,14 +29,10 @@ static enum err select_rack(const struct model *m, const char *rack, int32_t *id
     char racks[TEXT_MAX] = "";
     for (int i = 0; i < m->broker_count; i++) {
         const char *own = m->brokers[i].rack;
-        bool is_new = own != NULL;
-        if (own != NULL && strcmp(own, rack) == 0) {
+        if (str_equal(own, rack)) {
             insert_id(ids, count, m->brokers[i].id);
         }
-        for (int j = 0; is_new && j < i; j++) {
-            is_new = m->brokers[j].rack == NULL || strcmp(m->brokers[j].rack, own) != 0;
-        }
-        if (is_new) {
+        if (own != NULL && !ARRAY_ANY(earlier, m->brokers, i, str_equal(earlier->rack, own))) {
             text_add(racks, "%s%s", racks[0] == '\0' ? "" : ", ", TEXT_SAFE(own));
         }
     }

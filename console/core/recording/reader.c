@@ -23,9 +23,9 @@ struct index_entry {
 };
 
 struct recording {
-    char **files;
+    struct arena arena; /* For the paths of the files. */
+    const char **files;
     size_t file_count;
-    size_t file_capacity;
     struct index_entry *entries;
     size_t entry_count;
     size_t entry_capacity;
@@ -40,10 +40,9 @@ struct recording {
  * timestamp. */
 static void list_folder(struct recording *t, const char *folder)
 {
-    LOCAL_ARENA(arena);
-    for (char **name = state_directory_list(&arena, folder, RECORDING_SUFFIX); *name; name++) {
-        *MEM_PUSH(t->files, t->file_count, t->file_capacity) =
-            mem_strdup(arena_printf(&arena, "%s/%s", folder, *name));
+    for (char **name = state_directory_list(&t->arena, folder, RECORDING_SUFFIX); *name; name++) {
+        *ARENA_PUSH(&t->arena, t->files, t->file_count) =
+            arena_printf(&t->arena, "%s/%s", folder, *name);
     }
 }
 
@@ -104,7 +103,7 @@ enum err recording_open(const char *path, struct recording **out, struct err_tex
     if (S_ISDIR(stat_of.st_mode)) {
         list_folder(t, path);
     } else {
-        *MEM_PUSH(t->files, t->file_count, t->file_capacity) = mem_strdup(path);
+        *ARENA_PUSH(&t->arena, t->files, t->file_count) = arena_strdup(&t->arena, path);
     }
     for (size_t i = 0; i < t->file_count; i++) {
         read_headers(t, (int)i);
@@ -128,10 +127,7 @@ void recording_close(struct recording *t)
     if (t == NULL) {
         return;
     }
-    for (size_t i = 0; i < t->file_count; i++) {
-        mem_free(t->files[i]);
-    }
-    mem_free(t->files);
+    arena_free(&t->arena);
     mem_free(t->entries);
     bytes_free(&t->full);
     bytes_free(&t->partial);
@@ -152,11 +148,7 @@ int64_t recording_taken_ms(const struct recording *t, int index)
 
 int recording_index_before(const struct recording *t, int64_t at_ms)
 {
-    int index = recording_count(t) - 1;
-    while (index >= 0 && t->entries[index].header.taken_ms >= at_ms) {
-        index--;
-    }
-    return index;
+    return BISECT(i, recording_count(t), t->entries[i].header.taken_ms < at_ms) - 1;
 }
 
 static enum err decompress(struct recording *t, const struct index_entry *p,

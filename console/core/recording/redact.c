@@ -75,8 +75,8 @@ static void redact_struct(const struct redactor *r, const struct field_table *t,
 static void redact_event(const struct redactor *r, struct model_event *e)
 {
     /* A topic name can itself end in "-3", so only the kind of change identifies a partition. */
-    bool of_partition = (e->id != 0 && e->partition >= 0) || strncmp(e->what, "leader ", 7) == 0 ||
-                        strncmp(e->what, "ISR ", 4) == 0 || strncmp(e->what, "replicas ", 9) == 0;
+    bool of_partition = (e->id != 0 && e->partition >= 0) || starts_with(e->what, "leader ") ||
+                        starts_with(e->what, "ISR ") || starts_with(e->what, "replicas ");
     const char *dash = of_partition ? strrchr(e->object, '-') : NULL;
     const char *name = e->object;
     /* The console's own events name their objects as "KIND NAME", and count "other KINDS". */

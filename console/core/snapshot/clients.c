@@ -125,8 +125,7 @@ static bool find_flood_of(const struct model_client *clients, int count, double 
         total -= c->kind == CLIENT_NODE ? positive(c->rates.milli[measure]) : 0;
         active += c->kind == CLIENT_APPLICATION && client_load(&c->rates) > 0;
     }
-    double needed =
-        total * CLIENT_FLOOD_PERCENT / 100 > minimum ? total * CLIENT_FLOOD_PERCENT / 100 : minimum;
+    double needed = MAX(total * CLIENT_FLOOD_PERCENT / 100, minimum);
     for (int first = 0, end = 0; first < count; first = end) {
         const char *client_id = NULL;
         double rate = 0;

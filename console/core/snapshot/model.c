@@ -9,42 +9,28 @@
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/timeline.h"
 
+/* The reference count is the only field that changes once a model is shared. */
+static struct model *for_counting(const struct model *m)
+{
+    ASSERT(m->refs > 0);
+    return (struct model *)(uintptr_t)m;
+}
+
 const struct model *model_ref(const struct model *m)
 {
-    ASSERT(m->frozen && m->refs > 0);
-    union {
-        const struct model *shared;
-        struct model *own;
-        /* Cast away const to update the reference count, the only field that changes once a model
-         * is shared. */
-    } u = {.shared = m};
-    u.own->refs++;
+    ASSERT(m->frozen);
+    for_counting(m)->refs++;
     return m;
 }
 
 void model_unref(const struct model *m)
 {
-    if (m == NULL) {
-        return;
-    }
-    union {
-        const struct model *shared;
-        struct model *own;
-    } u = {.shared = m};
-    ASSERT(u.own->refs > 0);
-    if (--u.own->refs == 0) {
-        struct arena arena = u.own->arena;
-        model_unref(m->base);
-        timeline_unref(m->timeline);
-        mem_free(u.own);
-        arena_free(&arena);
-    }
-}
-
-static void link_partitions(struct model_topic *t)
-{
-    for (int i = 0; i < t->partition_count; i++) {
-        t->partitions[i].topic = t;
+    struct model *own = m == NULL ? NULL : for_counting(m);
+    if (own != NULL && --own->refs == 0) {
+        model_unref(own->base);
+        timeline_unref(own->timeline);
+        arena_free(&own->arena);
+        mem_free(own);
     }
 }
 
@@ -93,7 +79,9 @@ void model_sort(struct model *draft)
     sort(draft->topics, unsorted_count, sizeof *draft->topics, by_topic);
     FOR_EACH_MUTABLE(t, draft->topics, unsorted_count) {
         sort(t->partitions, t->partition_count, sizeof *t->partitions, by_partition);
-        link_partitions(t); /* Sorting has moved the topic. */
+        FOR_EACH_MUTABLE(p, t->partitions, t->partition_count) {
+            p->topic = t; /* Sorting has moved the topic. */
+        }
     }
     sort(draft->groups, draft->group_count, sizeof *draft->groups, by_group);
     for (int i = 0; i < draft->group_count; i++) {

@@ -50,10 +50,7 @@ static int end_of_principal(struct security_list list, const char *principal)
 struct security_list security_of_principal(struct security_list list, const char *principal)
 {
     int end = end_of_principal(list, principal);
-    int start = end;
-    while (start > 0 && strcmp(list.items[start - 1].principal, principal) == 0) {
-        start--;
-    }
+    int start = BISECT(i, end, strcmp(list.items[i].principal, principal) < 0);
     return (struct security_list){start == end ? NULL : list.items + start, end - start};
 }
 

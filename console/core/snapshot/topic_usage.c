@@ -9,13 +9,8 @@ struct topic_progress topic_usage_of_group(const struct model *m, const struct m
 {
     struct topic_progress p = {
         g, 0, value_number(MODEL_NONE), MODEL_UNKNOWN, MODEL_UNKNOWN, .keeps_up = true};
-    int first = 0;
-    for (int end = g->offset_count; first < end;) { /* The offsets are sorted by topic. */
-        int middle = first + (end - first) / 2;
-        bool is_before = strcmp(g->offsets[middle].topic, topic) < 0;
-        first = is_before ? middle + 1 : first;
-        end = is_before ? end : middle;
-    }
+    /* The offsets are sorted by topic. */
+    int first = BISECT(i, g->offset_count, strcmp(g->offsets[i].topic, topic) < 0);
     for (int i = first; i < g->offset_count && strcmp(g->offsets[i].topic, topic) == 0; i++) {
         const struct model_offset *o = &g->offsets[i];
         p.partition_count++;

@@ -185,8 +185,7 @@ static void read_setting(struct arena *arena, struct model_setting *to, bool is_
                                                             from->config_source <= SOURCE_GROUP);
     to->sensitive = from->is_sensitive;
     to->read_only = from->read_only;
-    for (int32_t i = 0; is_broker && i < from->synonyms.count; i++) {
-        const struct describe_configs_response_synonym *synonym = &from->synonyms.items[i];
+    FOR_EACH(synonym, from->synonyms.items, is_broker ? from->synonyms.count : 0) {
         if (synonym->source == SOURCE_CLUSTER && wire_str_is(synonym->name, to->name)) {
             to->cluster_value = wire_str_dup(arena, synonym->value);
         }

@@ -44,8 +44,7 @@ static bool is_listed(struct wire_str group_id)
 void group_listing_add(struct group_listing *l, int32_t broker,
                        const struct list_groups_response *r)
 {
-    for (int32_t i = 0; r->error_code == KAFKA_NONE && i < r->groups.count; i++) {
-        const struct list_groups_response_group *from = &r->groups.items[i];
+    FOR_EACH(from, r->groups.items, r->error_code == KAFKA_NONE ? r->groups.count : 0) {
         if (is_listed(from->group_id)) {
             struct listed_group *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
             g->group = wire_str_dup(&l->arena, from->group_id);
@@ -386,8 +385,7 @@ static void read_assignment(struct model *draft, struct model_member *m,
 
 const char *group_update_text(struct model *draft, struct wire_str s)
 {
-    const char *text = wire_str_dup(&draft->arena, s);
-    return text == NULL ? "" : text;
+    return text_or(wire_str_dup(&draft->arena, s), "");
 }
 
 static void read_members(struct model *draft, struct model_group *g,
@@ -527,12 +525,10 @@ static const char *topic_of(struct model *draft,
     if (from->name.size > 0) {
         return group_update_topic(draft, from->name);
     }
-    for (int i = 0; i < draft->topic_count; i++) { /* OffsetFetch v10+ uses topic ids. */
-        if (uuid_equal(&draft->topics[i].id, &from->topic_id)) {
-            return draft->topics[i].name;
-        }
-    }
-    return NULL;
+    /* OffsetFetch v10+ uses topic ids. */
+    const struct model_topic *topic =
+        ARRAY_FIND(t, draft->topics, draft->topic_count, uuid_equal(&t->id, &from->topic_id));
+    return topic != NULL ? topic->name : NULL;
 }
 
 /* Copies a partition's consume rate, time lag and consumer status from the previous poll, so that
@@ -654,18 +650,6 @@ static struct model_member share_member_of(struct model *draft,
     return to;
 }
 
-static void read_share_subscriptions(struct model *draft, struct model_group *g,
-                                     const struct share_group_describe_response_group *from)
-{
-    struct topic_names names = {0};
-    FOR_EACH_ITEM(m, from->members) {
-        FOR_EACH_ITEM(name, m->subscribed_topic_names) {
-            add_name(&names, *name);
-        }
-    }
-    set_subscriptions(draft, g, &names);
-}
-
 void apply_share_groups(struct model *draft, const struct share_group_describe_response *r,
                         int64_t now_ms)
 {
@@ -681,12 +665,16 @@ void apply_share_groups(struct model *draft, const struct share_group_describe_r
             g->member_count = from->members.count;
             g->members =
                 arena_array(&draft->arena, (size_t)g->member_count + 1, sizeof *g->members);
+            struct topic_names names = {0};
             for (int j = 0; j < g->member_count; j++) {
                 g->members[j] = share_member_of(draft, &from->members.items[j]);
+                FOR_EACH_ITEM(name, from->members.items[j].subscribed_topic_names) {
+                    add_name(&names, *name);
+                }
             }
             g->epoch = from->group_epoch;
             g->assigned_epoch = from->assignment_epoch;
-            read_share_subscriptions(draft, g, from);
+            set_subscriptions(draft, g, &names);
             group_update_merge(draft, g);
         }
     }

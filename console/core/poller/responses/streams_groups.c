@@ -46,18 +46,17 @@ read_subtopology(struct model *draft,
                     from->repartition_sink_topics.count + from->state_changelog_topics.count;
     struct subtopology s = {group_update_text(draft, from->subtopology_id),
                             arena_array(&draft->arena, (size_t)count + 1, sizeof *s.topics), 0};
-    for (int32_t i = 0; i < from->source_topics.count; i++) {
-        add_topic(draft, &s, from->source_topics.items[i], TOPIC_SOURCE, 0);
+    FOR_EACH_ITEM(name, from->source_topics) {
+        add_topic(draft, &s, *name, TOPIC_SOURCE, 0);
     }
     FOR_EACH_ITEM(topic, from->repartition_source_topics) {
         add_topic(draft, &s, topic->name, TOPIC_REPARTITION_SOURCE, topic->partitions);
     }
-    for (int32_t i = 0; i < from->repartition_sink_topics.count; i++) {
-        add_topic(draft, &s, from->repartition_sink_topics.items[i], TOPIC_REPARTITION_SINK, 0);
+    FOR_EACH_ITEM(name, from->repartition_sink_topics) {
+        add_topic(draft, &s, *name, TOPIC_REPARTITION_SINK, 0);
     }
-    for (int32_t i = 0; i < from->state_changelog_topics.count; i++) {
-        add_topic(draft, &s, from->state_changelog_topics.items[i].name, TOPIC_CHANGELOG,
-                  from->state_changelog_topics.items[i].partitions);
+    FOR_EACH_ITEM(topic, from->state_changelog_topics) {
+        add_topic(draft, &s, topic->name, TOPIC_CHANGELOG, topic->partitions);
     }
     return s;
 }
