@@ -15,7 +15,6 @@
 #include "console/core/snapshot/groups/commit_history.h"
 #include "console/core/snapshot/groups/deliveries.h"
 #include "console/core/snapshot/groups/group_activity.h"
-#include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/snapshot/totals.h"
 

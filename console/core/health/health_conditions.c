@@ -4,6 +4,7 @@
 #include "common/base/guides.h"
 #include "common/base/runbooks.h"
 #include "common/wire/node_conditions.h"
+#include "common/wire/state_topic.h"
 #include "console/base/time_format.h"
 #include "console/core/feature.h"
 #include "console/core/health/client_failures.h"
@@ -12,7 +13,6 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/security.h"
-#include "console/core/snapshot/state_topics.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/transactions.h"
 

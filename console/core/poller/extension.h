@@ -95,8 +95,9 @@ struct poll {
         int64_t count;
     } *sent_to;
     size_t sent_to_count;
-    size_t sent_to_capacity;
     uint64_t round;
+    /* Holds what lasts until the next poll starts: sent_to, the marks, listed and the errors. */
+    struct arena round_arena;
     enum stage stage;
     /* The number of responses still needed before the poll moves to its next stage. */
     int outstanding;
@@ -119,7 +120,6 @@ struct poll {
     uint64_t groups_listed_ms;
     int32_t *listed; /* Brokers that responded to ListGroups in this poll. */
     size_t listed_count;
-    size_t listed_capacity;
     int64_t groups_sent_ms; /* When this poll requested committed offsets, as Unix time. */
     int32_t forwarder;      /* The node that receives requests for the controller, or ANY_BROKER. */
     /* The voters that are not brokers, from the latest broker section of DescribeStatistics, which
@@ -137,12 +137,9 @@ struct poll {
     uint64_t settings_read_ms;
     uint64_t links_first_asked_ms;
     uint64_t probed_ms; /* When expiring certificates were last read again. */
-    /* The first error of the current poll for each category of data (offsets, groups, ...), or
-     * NULL. */
-    char *part_errors[MODEL_PART_COUNT];
-    /* The categories of data that the user may not read, with one bit per enum model_part_id. */
-    unsigned denied_parts;
-    unsigned unsupported_parts; /* Likewise, those for which a broker lacks the API. */
+    /* The first error of the current poll for each category of data. `error` is NULL without one,
+     * and read_ms is unused. */
+    struct model_part failures[MODEL_PART_COUNT];
     char round_error[512];      /* Why this poll could not read metadata, or "". */
 };
 

@@ -5,6 +5,7 @@
 
 #include "common/base/config.h"
 #include "common/secrets/read_file.h"
+#include "common/secrets/write_file.h"
 #include "console/base/state_directory.h"
 #include "console/client/admin/topics.h"
 #include "console/client/admin_client.h"
@@ -61,11 +62,9 @@ void identify_contexts_remember(const struct target *t, const char *cluster_id)
     if (path != NULL && (known == NULL || strcmp(known, cluster_id) != 0)) {
         state_directory_create(
             arena_printf(&arena, "%.*s", (int)(strrchr(path, '/') - path), path));
-        const char *temporary = arena_printf(&arena, "%s.%d", path, (int)getpid());
-        FILE *out = fopen(temporary, "we");
-        bool is_written = out != NULL && fprintf(out, "%s\n%s", t->bootstrap, cluster_id) > 0;
-        if (out == NULL || fclose(out) != 0 || !is_written || rename(temporary, path) != 0) {
-            unlink(temporary);
+        const char *contents = arena_printf(&arena, "%s\n%s", t->bootstrap, cluster_id);
+        bool is_changed = false;
+        if (file_update(path, contents, file_access_own(0600), &is_changed, NULL) != ERR_NONE) {
             unlink(path);
         }
     }

@@ -4,13 +4,13 @@
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_configs.h"
 #include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/state_topic.h"
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
 #include "console/core/feature.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/set_aside.h"
 #include "console/core/snapshot/freshness.h"
-#include "console/core/snapshot/state_topics.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 
 enum { TOPICS_PER_REQUEST = 500 };

@@ -91,7 +91,7 @@ static void on_listing(struct call *c, const void *response)
     }
     if (r->error_code == KAFKA_NONE) {
         group_listing_add(&p->listing, c->broker, r);
-        *MEM_PUSH(p->listed, p->listed_count, p->listed_capacity) = c->broker;
+        *ARENA_PUSH(&p->round_arena, p->listed, p->listed_count) = c->broker;
         find_unlisted_groups(p, c->broker, r);
     } else {
         apply_part_status(p->draft, MODEL_GROUPS, "ListGroups", r->error_code, clock_ms());
@@ -136,22 +136,19 @@ static bool has_listed(void *ctx, int32_t broker)
 static void check_listing_complete(struct poll *p)
 {
     const struct model_topic *t = model_find_topic(p->draft, "__consumer_offsets");
-    char text[96] = "";
-    for (int i = 0; t != NULL && i < t->partition_count && text[0] == '\0'; i++) {
+    for (int i = 0; t != NULL && i < t->partition_count; i++) {
         if (t->partitions[i].leader == MODEL_NO_BROKER) {
-            snprintf(text, sizeof text, "ListGroups: %s-%d is offline; its groups are unavailable",
-                     t->name, (int)t->partitions[i].partition);
+            poll_note_failure(
+                p, MODEL_GROUPS,
+                TEXT_FORMAT("ListGroups: %s-%d is offline; its groups are unavailable", t->name,
+                            (int)t->partitions[i].partition));
         }
     }
-    for (int i = 0; p->listing_round == p->round && i < p->draft->broker_count && text[0] == '\0';
-         i++) {
-        const struct model_broker *b = &p->draft->brokers[i];
-        if (b->alive && !has_listed(p, b->id)) {
-            snprintf(text, sizeof text, "ListGroups, broker %d: request timed out", (int)b->id);
+    FOR_EACH(b, p->draft->brokers, p->draft->broker_count) {
+        if (p->listing_round == p->round && b->alive && !has_listed(p, b->id)) {
+            poll_note_failure(p, MODEL_GROUPS,
+                              TEXT_FORMAT("ListGroups, broker %d: request timed out", (int)b->id));
         }
-    }
-    if (text[0] != '\0' && p->part_errors[MODEL_GROUPS] == NULL) {
-        p->part_errors[MODEL_GROUPS] = mem_strdup(text);
     }
 }
 

@@ -129,13 +129,12 @@ void poll_select_partitions(struct poll *p)
     struct offset_sampling *s = &p->sampling;
     const struct model *m = p->draft;
     size_t count = 0;
-    offset_sampling_free(s);
-    s->first_marks = mem_array((size_t)m->topic_count + 1, sizeof *s->first_marks);
+    s->first_marks = arena_array(&p->round_arena, (size_t)m->topic_count, sizeof *s->first_marks);
     for (int i = 0; i < m->topic_count; i++) {
         s->first_marks[i] = count;
         count += (size_t)m->topics[i].partition_count;
     }
-    s->marks = mem_zalloc(count + 1);
+    s->marks = arena_alloc(&p->round_arena, count);
     for (int i = 0; i < p->scope.partition_count; i++) {
         select_named(p, &p->scope.partitions[i]);
     }
@@ -143,14 +142,6 @@ void poll_select_partitions(struct poll *p)
         select_in_turn(p, &s->active, count, true);
         select_in_turn(p, &s->all, count, false);
     }
-}
-
-void offset_sampling_free(struct offset_sampling *s)
-{
-    mem_free(s->marks);
-    mem_free(s->first_marks);
-    s->marks = NULL;
-    s->first_marks = NULL;
 }
 
 /* Most topics have none, and memcmp() checks that many times faster than a loop. */

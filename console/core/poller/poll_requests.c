@@ -20,7 +20,7 @@ static void on_metadata(struct call *c, const void *response)
     if (!poll_call_is_current(c)) {
         return; /* Ignore a late response, which could overwrite newer metadata. */
     }
-    RELEASE_AND_NULL(mem_free, p->part_errors[MODEL_CLUSTER]);
+    p->failures[MODEL_CLUSTER].error = NULL;
     p->round_error[0] = '\0';
     p->metadata_round = p->round;
     if (c->api->key == WIRE_METADATA) {

@@ -14,7 +14,6 @@
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/broker_statistics.h"
 #include "console/core/poller/responses/groups.h"
-#include "console/core/poller/responses/numbers.h"
 #include "console/core/poller/responses/statistics.h"
 #include "console/core/snapshot/broker_status.h"
 

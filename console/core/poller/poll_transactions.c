@@ -301,9 +301,9 @@ void poll_finish_transactions(struct poll *p)
                             ? s->listed_count > 0
                             : transaction_scan_is_complete(s, p->draft);
         apply_part_status(p->draft, MODEL_TRANSACTIONS, "", KAFKA_NONE, clock_ms());
-        if (!complete && p->part_errors[MODEL_TRANSACTIONS] == NULL) {
-            p->part_errors[MODEL_TRANSACTIONS] =
-                mem_strdup("ListTransactions: a transaction coordinator is unavailable");
+        if (!complete) {
+            poll_note_failure(p, MODEL_TRANSACTIONS,
+                              "ListTransactions: a transaction coordinator is unavailable");
         }
     }
     transaction_scan_free(s);

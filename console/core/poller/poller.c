@@ -16,6 +16,7 @@
 #include "console/core/poller/muted_groups.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/parts.h"
 #include "console/core/snapshot/shared_topics.h"
 
@@ -44,22 +45,20 @@ static void format_call_error(const struct call *c, const char *why, char out[CA
     }
 }
 
-/* Keeps a category's first error of this poll. `refusals` is the set of denied or unsupported parts
- * that the error belongs in, or NULL for a failure, which a refusal must not hide. */
-static void set_part_error(struct poll *p, enum model_part_id part, const char *text,
-                           unsigned *refusals)
+/* Keeps a category's first error of this poll, except that a refusal must not hide a failure. */
+static void set_part_error(struct poll *p, enum model_part_id part, struct model_part error)
 {
-    unsigned bit = 1u << part;
-    if (p->part_errors[part] != NULL &&
-        (refusals != NULL || ((p->denied_parts | p->unsupported_parts) & bit) == 0)) {
-        return;
+    struct model_part *kept = &p->failures[part];
+    if (kept->error == NULL || (model_part_is_refused(kept) && !model_part_is_refused(&error))) {
+        *kept = error;
+        kept->error = arena_strdup(&p->round_arena, error.error);
     }
-    mem_free(p->part_errors[part]);
-    p->part_errors[part] = mem_strdup(text);
-    p->denied_parts &= ~bit;
-    p->unsupported_parts &= ~bit;
-    if (refusals != NULL) {
-        *refusals |= bit;
+}
+
+void poll_note_failure(struct poll *p, enum model_part_id part, const char *text)
+{
+    if (p->failures[part].error == NULL) {
+        set_part_error(p, part, (struct model_part){MODEL_FAILED, .error = text});
     }
 }
 
@@ -76,7 +75,7 @@ static void report_first_timeout(const struct call *c)
     char text[CALL_ERROR_BYTES];
     if (p->round == 1 && !c->optional) {
         format_call_error(c, "request timed out", text);
-        set_part_error(p, c->part, text, NULL);
+        set_part_error(p, c->part, (struct model_part){MODEL_FAILED, .error = text});
     }
 }
 
@@ -110,8 +109,7 @@ void poll_keep_error(const struct call *c)
     struct poll *p = c->poll;
     const struct model_part *part = &p->draft->parts[c->part];
     if (c->round == p->round && part->state != MODEL_READ) {
-        set_part_error(p, c->part, part->error,
-                       part->state == MODEL_UNAUTHORIZED ? &p->denied_parts : NULL);
+        set_part_error(p, c->part, (struct model_part){part->state, .error = part->error});
     }
 }
 
@@ -154,8 +152,8 @@ void poll_count_request(struct poll *p, int32_t broker)
 {
     struct poll_sent *sent = ARRAY_FIND(s, p->sent_to, p->sent_to_count, s->broker == broker);
     if (sent == NULL) {
-        sent = MEM_PUSH(p->sent_to, p->sent_to_count, p->sent_to_capacity);
-        *sent = (struct poll_sent){broker, 0};
+        sent = ARENA_PUSH(&p->round_arena, p->sent_to, p->sent_to_count);
+        sent->broker = broker;
     }
     sent->count++;
 }
@@ -213,7 +211,7 @@ static void report_overdue_calls(struct poll *p)
         bool overdue = c->round < p->round || (!c->awaited && p->stage == STAGE_COUNT);
         if (overdue && c->broker != ANY_BROKER && !c->optional) {
             format_call_error(c, "no response yet", text);
-            set_part_error(p, c->part, text, NULL);
+            set_part_error(p, c->part, (struct model_part){MODEL_FAILED, .error = text});
         }
     }
 }
@@ -278,11 +276,10 @@ static void publish(struct poll *p)
     poll_note_overdue_requests(p);
     poll_note_connect_errors(p);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        if (p->part_errors[i] != NULL) {
-            p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->part_errors[i]);
-            p->draft->parts[i].is_unsupported = (p->unsupported_parts >> i & 1) != 0;
-            bool denied = (p->denied_parts >> i & 1) != 0;
-            p->draft->parts[i].state = denied ? MODEL_UNAUTHORIZED : MODEL_FAILED;
+        if (p->failures[i].error != NULL) {
+            p->draft->parts[i].state = p->failures[i].state;
+            p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->failures[i].error);
+            p->draft->parts[i].is_unsupported = p->failures[i].is_unsupported;
         }
     }
     note_withheld_log_dirs(p->draft);
@@ -360,9 +357,9 @@ static void on_stage_timer(uv_timer_t *timer)
         uv_timer_start(&p->stage_timer, on_stage_timer, POLL_REQUEST_MS, 0);
         return;
     }
-    if (p->stage == STAGE_CLUSTER && p->part_errors[MODEL_CLUSTER] == NULL) {
+    if (p->stage == STAGE_CLUSTER && p->failures[MODEL_CLUSTER].error == NULL) {
         snprintf(p->round_error, sizeof p->round_error, "timed out waiting for cluster metadata");
-        p->part_errors[MODEL_CLUSTER] = mem_strdup(p->round_error);
+        poll_note_failure(p, MODEL_CLUSTER, p->round_error);
     }
     mark_late_brokers(p);
     next_stage(p);
@@ -373,13 +370,13 @@ static bool controller_responded(const struct poll *p)
 {
     int32_t active;
     return admin_client_uses_controllers(p->client, &active) &&
-           p->part_errors[MODEL_CLUSTER] == NULL && p->draft->parts[MODEL_CLUSTER].error != NULL;
+           p->failures[MODEL_CLUSTER].error == NULL && p->draft->parts[MODEL_CLUSTER].error != NULL;
 }
 
 static bool cluster_was_read(const struct poll *p)
 {
     return p->draft->parts[MODEL_CLUSTER].state == MODEL_READ &&
-           p->part_errors[MODEL_CLUSTER] == NULL;
+           p->failures[MODEL_CLUSTER].error == NULL;
 }
 
 static bool cluster_is_due(const struct poll *p);
@@ -519,20 +516,18 @@ static void start_round(struct poll *p)
         p->has_next_scope = false;
     }
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        MEM_FREE_AND_NULL(p->part_errors[i]);
+        p->failures[i] = (struct model_part){0};
         /* An error lasts only while requests keep failing. The data stays marked as failed. */
         if (p->draft->parts[i].state == MODEL_FAILED && (MODEL_HEALTH_PARTS >> i & 1) == 0 &&
             (i != MODEL_SETTINGS || !poll_part_in_scope(p, MODEL_SETTINGS))) {
             p->draft->parts[i].error = NULL;
         }
     }
-    p->denied_parts = p->unsupported_parts = 0;
     p->round_error[0] = '\0';
     p->draft->unreachable_ms = 0;
     p->draft->unreachable_error = NULL;
     p->is_refresh = p->refresh_requested;
     p->refresh_requested = false;
-    p->listed_count = 0;
     group_listing_free(&p->listing);
     uint64_t now = uv_now(p->loop);
     if (p->round > 0 && now > p->round_began_ms && !p->on_demand) {
@@ -541,7 +536,8 @@ static void start_round(struct poll *p)
     }
     p->period_ms =
         p->round > 0 && !p->on_demand ? (int64_t)(now - p->round_began_ms) : p->interval_ms;
-    p->sent_to_count = 0;
+    p->sent_to_count = p->listed_count = 0;
+    arena_free(&p->round_arena);
     p->round++;
     p->round_began_ms = now;
     p->stage = STAGE_CLUSTER;
@@ -608,7 +604,9 @@ static void record_failure(struct call *c, enum err error, const char *why)
     if (c->part == MODEL_CLUSTER) {
         snprintf(p->round_error, sizeof p->round_error, "%s", why);
     }
-    set_part_error(p, c->part, text, error == ERR_UNSUPPORTED ? &p->unsupported_parts : NULL);
+    set_part_error(p, c->part,
+                   (struct model_part){MODEL_FAILED, .error = text,
+                                       .is_unsupported = error == ERR_UNSUPPORTED});
     for (int i = 0; c->groups != NULL && c->groups[i] != NULL; i++) {
         apply_group_error(p->draft, c->groups[i], text);
     }
@@ -787,17 +785,12 @@ void poll_free(struct poll *p)
     }
     poll_scope_free(&p->scope);
     poll_scope_free(&p->next_scope);
-    for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        mem_free(p->part_errors[i]);
-    }
     group_listing_free(&p->listing);
     transaction_scan_free(&p->transactions.scan);
-    offset_sampling_free(&p->sampling);
     poll_statistics_free(&p->statistics);
     history_poll_free(&p->history);
-    mem_free(p->listed);
+    arena_free(&p->round_arena);
     mem_free(p->late);
-    mem_free(p->sent_to);
     model_unref(p->draft);
     trends_free(p->trends);
     muted_groups_free(p->muted);

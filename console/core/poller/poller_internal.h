@@ -17,7 +17,6 @@ int64_t poll_budget(const struct poll *p);
 void poll_select_partitions(struct poll *p);
 void poll_request_log_ends(struct poll *p, bool leaders);
 void poll_request_watermarks(struct poll *p);
-void offset_sampling_free(struct offset_sampling *s);
 /* See poll_groups.c. */
 void poll_request_group_list(struct poll *p);
 void poll_request_groups(struct poll *p);
@@ -74,6 +73,8 @@ void poll_request_transactions(struct poll *p, enum stage stage);
 void poll_finish_transactions(struct poll *p);
 int64_t poll_partition_count(const struct poll *p);
 
+/* Marks a category as failed in this poll, unless it has an error already. Copies `text`. */
+void poll_note_failure(struct poll *p, enum model_part_id part, const char *text);
 /* Counts a request that does not use poll_call_send() towards the rate limit. */
 void poll_count_request(struct poll *p, int32_t broker);
 /* Restarts the timeout of the current stage, because a response in several pages is arriving. */

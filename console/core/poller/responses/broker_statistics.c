@@ -4,12 +4,12 @@
 #include "common/wire/node_conditions.h"
 #include "console/core/health/broker_pauses.h"
 #include "console/core/health/broker_slowness.h"
-#include "console/core/health/client_failures.h"
 #include "console/core/poller/responses/history.h"
 #include "console/core/poller/responses/numbers.h"
 #include "console/core/poller/responses/tiering.h"
 #include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/broker_status.h"
+#include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/draft.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };

@@ -16,6 +16,7 @@
 #include "common/wire/mirror.h"
 #include "common/wire/reflection.h"
 #include "common/wire/topic_name.h"
+#include "console/base/text_format.h"
 #include "console/core/poller/responses/reported_activity.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/snapshot/draft.h"

@@ -48,12 +48,13 @@ static struct scanned_producer *add_producer(struct transaction_scan *s, int64_t
             .timeout_ms = MODEL_UNKNOWN,
             .started_ms = MODEL_UNKNOWN};
         HASH_ADD(hh, s->by_id, producer.value.producer_id, sizeof id, entry);
-        *MEM_PUSH(s->producers, s->count, s->capacity) = producer;
+        *ARENA_PUSH(&s->arena, s->producers, s->count) = producer;
     }
     return producer;
 }
 
-static struct scanned_partition *add_partition(struct scanned_producer *producer, const char *topic,
+static struct scanned_partition *add_partition(struct transaction_scan *s,
+                                               struct scanned_producer *producer, const char *topic,
                                                int32_t partition)
 {
     FOR_EACH_MUTABLE(p, producer->partitions, producer->count) {
@@ -61,8 +62,7 @@ static struct scanned_partition *add_partition(struct scanned_producer *producer
             return p;
         }
     }
-    struct scanned_partition *p =
-        MEM_PUSH(producer->partitions, producer->count, producer->capacity);
+    struct scanned_partition *p = ARENA_PUSH(&s->arena, producer->partitions, producer->count);
     *p = (struct scanned_partition){.value = {.topic = topic,
                                               .partition = partition,
                                               .first_offset = MODEL_UNKNOWN,
@@ -81,7 +81,7 @@ static void add_open_transactions(struct transaction_scan *s, const char *topic,
             continue;
         }
         struct scanned_partition *p =
-            add_partition(add_producer(s, from->producer_id), topic, r->partition_index);
+            add_partition(s, add_producer(s, from->producer_id), topic, r->partition_index);
         if (repeated) {
             p->still_open = p->value.first_offset == from->current_txn_start_offset &&
                             p->value.producer_epoch == from->producer_epoch;
@@ -100,11 +100,10 @@ void transaction_scan_add_producers(struct transaction_scan *s,
 {
     FOR_EACH_ITEM(t, r->topics) {
         const char *topic = wire_str_dup(&s->arena, t->name);
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            enum kafka_error error_code = t->partitions.items[j].error_code;
-            s->denied += !repeated && error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
-            if (error_code == KAFKA_NONE) {
-                add_open_transactions(s, topic, &t->partitions.items[j], repeated);
+        FOR_EACH_ITEM(p, t->partitions) {
+            s->denied += !repeated && p->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
+            if (p->error_code == KAFKA_NONE) {
+                add_open_transactions(s, topic, p, repeated);
             }
         }
     }
@@ -117,7 +116,7 @@ void transaction_scan_add_listing(struct transaction_scan *s, int32_t broker,
         return;
     }
     if (complete) {
-        *MEM_PUSH(s->listed, s->listed_count, s->listed_capacity) = broker;
+        *ARENA_PUSH(&s->arena, s->listed, s->listed_count) = broker;
     }
     FOR_EACH_ITEM(from, r->transaction_states) {
         const char *state = wire_str_dup(&s->arena, from->transaction_state);
@@ -148,11 +147,11 @@ void transaction_scan_add_descriptions(struct transaction_scan *s,
         t->producer_epoch = from->producer_epoch;
         t->timeout_ms = from->transaction_timeout_ms;
         t->started_ms = model_or_unknown(from->transaction_start_time_ms);
-        for (int32_t j = 0; transaction_state_is_active(t->state) && j < from->topics.count; j++) {
-            const char *topic = wire_str_dup(&s->arena, from->topics.items[j].topic);
-            for (int32_t k = 0; k < from->topics.items[j].partitions.count; k++) {
-                add_partition(producer, topic, from->topics.items[j].partitions.items[k])->owned =
-                    true;
+        FOR_EACH(written, from->topics.items,
+                 transaction_state_is_active(t->state) ? from->topics.count : 0) {
+            const char *topic = wire_str_dup(&s->arena, written->topic);
+            FOR_EACH_ITEM(partition, written->partitions) {
+                add_partition(s, producer, topic, *partition)->owned = true;
             }
         }
     }
@@ -161,11 +160,9 @@ void transaction_scan_add_descriptions(struct transaction_scan *s,
 bool transaction_scan_is_complete(const struct transaction_scan *s, const struct model *m)
 {
     const struct model_topic *t = model_find_topic(m, TRANSACTION_STATE_TOPIC);
-    bool complete = t != NULL && t->partition_count > 0;
-    for (int i = 0; complete && i < t->partition_count; i++) {
-        complete = ARRAY_CONTAINS(s->listed, s->listed_count, t->partitions[i].leader);
-    }
-    return complete;
+    return t != NULL && t->partition_count > 0 &&
+           ARRAY_ALL(p, t->partitions, t->partition_count,
+                     ARRAY_CONTAINS(s->listed, s->listed_count, p->leader));
 }
 
 /* Returns why the coordinators' responses do not prove that a partition has no owner, or NULL. */
@@ -198,7 +195,7 @@ static void add_previous(struct transaction_scan *s, const struct model *m,
             continue;
         }
         struct scanned_partition *p =
-            add_partition(add_producer(s, t->producer_id), old->topic, old->partition);
+            add_partition(s, add_producer(s, t->producer_id), old->topic, old->partition);
         if (*reads_of(s, old->topic, old->partition) == 0) {
             p->value = *old;
             p->open = true;
@@ -307,13 +304,8 @@ void transaction_scan_finish(struct transaction_scan *s, struct model *draft)
 
 void transaction_scan_free(struct transaction_scan *s)
 {
-    for (size_t i = 0; i < s->count; i++) {
-        mem_free(s->producers[i]->partitions);
-    }
     HASH_CLEAR(hh, s->by_id);
     HASH_CLEAR(hh, s->reads);
-    mem_free(s->producers);
-    mem_free(s->listed);
     arena_free(&s->arena);
     *s = (struct transaction_scan){0};
 }

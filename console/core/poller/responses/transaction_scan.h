@@ -30,7 +30,6 @@ struct scanned_producer {
     bool disputed;                  /* Two brokers claim to be its coordinator. */
     struct scanned_partition *partitions;
     size_t count;
-    size_t capacity;
 };
 
 /* Zero-initialize the scan, and release it with transaction_scan_free(). */
@@ -41,10 +40,8 @@ struct transaction_scan {
     struct partition_reads *reads;
     struct scanned_producer **producers;
     size_t count;
-    size_t capacity;
     int32_t *listed; /* The brokers that have listed the producers of step 1. */
     size_t listed_count;
-    size_t listed_capacity;
     int unchecked; /* The caller counts the partitions of step 1, and responses count them down. */
     int denied;    /* Those of them that the user may not read. */
     /* The caller has established that no ACL hides a transactional id from ListTransactions. */
