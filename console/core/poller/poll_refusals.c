@@ -6,6 +6,7 @@
  * proxy may refuse by closing the connection, which also fails the other requests on it. All are
  * repeated, and each suspect on a connection of its own. Only a prompt close of that connection
  * counts as a refusal. */
+#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_configs.h"
@@ -32,6 +33,15 @@ static struct refusal *find_refusal(const struct call *c)
                       configs->resources.items[0].resource_type != CONFIG_RESOURCE_BROKER)
                ? NULL
                : &c->poll->refusals[at];
+}
+
+struct api_versions_request poll_versions_request(void)
+{
+    /* A broker remembers the name that the latest request on a connection gave. */
+    WIRE_MESSAGE(api_versions_request, request);
+    request.client_software_name = wire_str("barnabas");
+    request.client_software_version = wire_str(version_release());
+    return request;
 }
 
 struct admin_client *poll_route_call(struct call *c, struct client_request *request)

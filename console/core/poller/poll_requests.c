@@ -1,6 +1,5 @@
 /* Requests the cluster's metadata, and begins each stage of a poll. poller.h describes their order.
  */
-#include "common/base/version.h"
 #include "common/wire/acl_operations.h"
 #include "common/wire/kafka_constants.h"
 #include "common/wire/messages/describe_cluster.h"
@@ -53,15 +52,6 @@ void poll_each_broker(struct poll *p, void (*request)(struct poll *p, int32_t br
             request(p, b->id);
         }
     }
-}
-
-struct api_versions_request poll_versions_request(void)
-{
-    /* A broker remembers the name that the latest request on a connection gave. */
-    WIRE_MESSAGE(api_versions_request, request);
-    request.client_software_name = wire_str("barnabas");
-    request.client_software_version = wire_str(version_release());
-    return request;
 }
 
 void poll_request_controllers(struct poll *p)

@@ -8,7 +8,6 @@ void poll_stage_begin(struct poll *p, enum stage stage);
 bool poll_wants_links(const struct poll *p);
 /* Calls `request` for each broker for which poll_can_call() holds. */
 void poll_each_broker(struct poll *p, void (*request)(struct poll *p, int32_t broker));
-struct api_versions_request poll_versions_request(void);
 
 /* Returns how many partitions each rotation may give a turn in this poll. */
 int64_t poll_budget(const struct poll *p);
@@ -57,6 +56,8 @@ void poll_free_probes(struct poll *p);
 struct admin_client *poll_route_call(struct call *c, struct client_request *request);
 bool poll_should_repeat(struct call *c, const struct client_result *result);
 struct client_result poll_review_result(struct call *c, const struct client_result *result);
+/* Returns the body of an ApiVersions request, which also stands in for a refused one. */
+struct api_versions_request poll_versions_request(void);
 /* Requests the set-aside items if the scope has them, and otherwise their totals now and then. */
 void poll_request_set_aside(struct poll *p);
 /* See poll_security.c. */

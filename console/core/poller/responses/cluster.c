@@ -216,26 +216,22 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     }
 }
 
-DEFINE_ORDER(by_id, int32_t, COMPARE(*a, *b));
-
+/* Sorted and distinct broker ids. */
 struct ids {
     int32_t *items;
     size_t count;
     size_t capacity;
 };
 
-/* A response has a limited number of brokers, but its replica lists can name any number. */
+/* A response has a limited number of brokers, but its replica lists can name any number.
+ * They can also have -1 for "no broker". */
 static void add_id(struct ids *ids, int32_t id)
 {
-    if (ids->count > 2 * (size_t)response_limits_default.nodes ||
-        bsearch(&id, ids->items, ids->count, sizeof id, by_id) != NULL) {
-        return;
+    size_t at = BISECT(i, ids->count, ids->items[i] < id);
+    bool is_new = at == ids->count || ids->items[at] != id;
+    if (is_new && id >= 0 && ids->count < 2 * (size_t)response_limits_default.nodes) {
+        *MEM_INSERT(ids->items, ids->count, ids->capacity, at) = id;
     }
-    int32_t *at = MEM_PUSH(ids->items, ids->count, ids->capacity);
-    for (; at > ids->items && at[-1] > id; at--) {
-        *at = at[-1];
-    }
-    *at = id;
 }
 
 /* Rebuilds the broker list, including fenced brokers and those that appear only in replica
@@ -244,9 +240,6 @@ static void read_brokers(struct model *draft, const struct model *old,
                          const struct metadata_response *r)
 {
     struct ids ids = {0};
-    /* Collect all distinct broker ids. The set starts with -1 ("no broker"), which can occur in
-     * replica lists and is left out of the final broker list. */
-    *MEM_PUSH(ids.items, ids.count, ids.capacity) = -1;
     for (int32_t i = 0; i < r->brokers.count; i++) {
         add_id(&ids, r->brokers.items[i].node_id);
     }
@@ -260,22 +253,17 @@ static void read_brokers(struct model *draft, const struct model *old,
             add_id(&ids, old->brokers[i].id);
         }
     }
-    struct model_broker *b = model_set_brokers(draft, (int)ids.count - 1);
-    int count = 0;
+    struct model_broker *b = model_set_brokers(draft, (int)ids.count);
     for (size_t i = 0; i < ids.count; i++) {
-        if (ids.items[i] < 0) {
-            continue;
-        }
         const struct model_broker *previous = model_find_broker(old, ids.items[i]);
         if (previous != NULL) {
-            b[count] = *previous;
+            b[i] = *previous;
         }
-        b[count].id = ids.items[i];
+        b[i].id = ids.items[i];
         /* A broker that was down may have restarted, so forget that it was unresponsive. */
-        b[count].unresponsive_since_ms = b[count].alive ? b[count].unresponsive_since_ms : 0;
-        b[count++].alive = false;
+        b[i].unresponsive_since_ms = b[i].alive ? b[i].unresponsive_since_ms : 0;
+        b[i].alive = false;
     }
-    draft->broker_count = count;
     mem_free(ids.items);
 }
 
@@ -406,22 +394,20 @@ void apply_reachability(struct model *draft, int32_t broker, enum err error, int
 static void add_fenced_brokers(struct model *draft, const struct describe_cluster_response *r)
 {
     struct ids missing = {0};
-    *MEM_PUSH(missing.items, missing.count, missing.capacity) = -1;
     FOR_EACH_ITEM(from, r->brokers) {
-        if (from->is_fenced && from->broker_id >= 0 &&
-            model_find_broker(draft, from->broker_id) == NULL) {
+        if (from->is_fenced && model_find_broker(draft, from->broker_id) == NULL) {
             add_id(&missing, from->broker_id);
         }
     }
     const struct model_broker *old = draft->brokers;
     int count = draft->broker_count;
-    if (missing.count > 1) {
-        struct model_broker *b = model_set_brokers(draft, count + (int)missing.count - 1);
+    if (missing.count > 0) {
+        struct model_broker *b = model_set_brokers(draft, count + (int)missing.count);
         for (int i = 0; i < draft->broker_count; i++) {
             if (i < count) {
                 b[i] = old[i];
             } else {
-                b[i].id = missing.items[i - count + 1];
+                b[i].id = missing.items[i - count];
             }
         }
         model_sort(draft);
