@@ -8,6 +8,7 @@
 #include "common/wire/statistics.h"
 #include "console/base/clock.h"
 #include "console/core/poller/extension.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/features/backups/facts.h"
 
@@ -67,9 +68,9 @@ read_backup_health(struct arena *arena, const struct describe_statistics_respons
         .state = is_known ? (enum backup_check_state)from->check_state : BACKUP_STATE_PENDING,
         .checked_ms = is_checked ? MAX(now_ms - (uptime_ms - from->checked_ms), 1) : 0,
         .message = wire_str_dup(arena, from->check_message),
-        .purge_before_ms = MIN(MAX(from->purge_before_ms, 0), FIELD_MAX_QUANTITY),
+        .purge_before_ms = untrusted_quantity(from->purge_before_ms),
         .unknown_objects = MAX(from->unknown_objects, 0),
-        .loss_point_ms = MIN(MAX(from->loss_point_ms, 0), FIELD_MAX_QUANTITY),
+        .loss_point_ms = untrusted_quantity(from->loss_point_ms),
         .loss_start_offset = model_or_unknown(from->loss_start_offset),
         .loss_end_offset = model_or_unknown(from->loss_end_offset),
         .is_history_at_risk = from->is_history_at_risk};

@@ -2,19 +2,14 @@
 
 #include "common/wire/mirror.h"
 #include "common/wire/statistics.h"
+#include "console/core/poller/responses/untrusted.h"
 #include "console/features/mirror/facts.h"
-
-static int64_t quantity_of(int64_t number)
-{
-    return MIN(MAX(number, 0), FIELD_MAX_QUANTITY);
-}
 
 static struct topic_mirror read_mirror(struct model *draft, struct arena *scratch,
                                        const struct describe_statistics_response_mirror_topic *from)
 {
     struct mirror_source source;
     bool has_source = mirror_source_parse(wire_str_dup(scratch, from->source), &source);
-    struct wire_str text = {from->text.data, MIN(from->text.size, MIRROR_REPORT_TEXT_BYTES)};
     /* A later release may add a status, which must not pass for a healthy one. */
     bool is_known = from->status >= 0 && from->status < MIRROR_STATUS_COUNT;
     return (struct topic_mirror){
@@ -23,11 +18,11 @@ static struct topic_mirror read_mirror(struct model *draft, struct arena *scratc
         .status = is_known ? (enum mirror_status)from->status : MIRROR_STATUS_STOPPED,
         .status_partitions = MAX(from->status_partitions, 0),
         .unknown_partitions = MAX(from->unknown_partitions, 0),
-        .lag_records = quantity_of(from->lag_records),
-        .lag_ms = quantity_of(from->lag_ms),
-        .report_age_ms = quantity_of(from->report_age_ms),
-        .first_copy_records = quantity_of(from->first_copy_records),
-        .text = text.size > 0 ? wire_str_dup(&draft->arena, text) : NULL,
+        .lag_records = untrusted_quantity(from->lag_records),
+        .lag_ms = untrusted_quantity(from->lag_ms),
+        .report_age_ms = untrusted_quantity(from->report_age_ms),
+        .first_copy_records = untrusted_quantity(from->first_copy_records),
+        .text = untrusted_text_or_null(&draft->arena, from->text, MIRROR_REPORT_TEXT_BYTES),
         .text_partition = MAX(from->text_partition, 0)};
 }
 
@@ -42,9 +37,7 @@ void apply_mirror_statistics(struct model *draft,
         mirror_facts_of(t)->mirror = NULL;
     }
     FOR_EACH_ITEM(from, section->topics) {
-        struct model_topic *t = from->name.size > 0
-                                    ? model_find_topic(draft, wire_str_dup(&scratch, from->name))
-                                    : NULL;
+        struct model_topic *t = untrusted_find_topic(draft, from->name);
         if (t != NULL && mirror_of(t) == NULL && uuid_equal(&t->id, &from->topic_id)) {
             struct topic_mirror mirror = read_mirror(draft, &scratch, from);
             mirror_facts_of(t)->mirror = arena_dup(&draft->arena, &mirror, sizeof mirror);
