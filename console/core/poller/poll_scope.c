@@ -2,30 +2,31 @@
 
 #include "console/core/poller/poller.h"
 
-static void add_name(struct poll_name **names, int *count, const char *name, int64_t number)
+static void add_name(struct poll_scope *w, struct poll_name **names, int *count, const char *name,
+                     int64_t number)
 {
-    *names = mem_realloc(*names, (size_t)(*count + 1) * sizeof **names);
-    (*names)[(*count)++] = (struct poll_name){mem_strdup(name), number};
+    *ARENA_PUSH(&w->arena, *names, *count) =
+        (struct poll_name){arena_strdup(&w->arena, name), number};
 }
 
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition)
 {
-    add_name(&w->partitions, &w->partition_count, topic, partition);
+    add_name(w, &w->partitions, &w->partition_count, topic, partition);
 }
 
 void poll_scope_add_lookup(struct poll_scope *w, const char *topic, int64_t at_ms)
 {
-    add_name(&w->lookups, &w->lookup_count, topic, at_ms);
+    add_name(w, &w->lookups, &w->lookup_count, topic, at_ms);
 }
 
 void poll_scope_add_group(struct poll_scope *w, const char *group)
 {
-    add_name(&w->groups, &w->group_count, group, 0);
+    add_name(w, &w->groups, &w->group_count, group, 0);
 }
 
 void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker)
 {
-    const char *name = topic == NULL ? "" : topic;
+    const char *name = text_or(topic, "");
     if (name[0] == '\0' && broker == MODEL_NO_BROKER) {
         w->broker_settings = true;
         return;
@@ -33,7 +34,7 @@ void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t br
     /* Skip duplicates: brokers reject a request that names a resource twice. */
     if (!ARRAY_ANY(s, w->settings, w->setting_count,
                    s->number == broker && strcmp(s->name, name) == 0)) {
-        add_name(&w->settings, &w->setting_count, name, broker);
+        add_name(w, &w->settings, &w->setting_count, name, broker);
     }
 }
 
@@ -41,29 +42,17 @@ void poll_scope_add_named_settings(struct poll_scope *w, enum config_resource ty
                                    const char *name)
 {
     /* The number is the negated type, where that of a broker's loggers is its id. */
-    add_name(&w->other_settings, &w->other_setting_count, name, -(int)type);
+    add_name(w, &w->other_settings, &w->other_setting_count, name, -(int)type);
 }
 
 void poll_scope_add_loggers(struct poll_scope *w, int32_t broker)
 {
-    add_name(&w->other_settings, &w->other_setting_count, "", broker);
-}
-
-static void free_names(struct poll_name *names, int count)
-{
-    for (int i = 0; i < count; i++) {
-        mem_free(names[i].name);
-    }
-    mem_free(names);
+    add_name(w, &w->other_settings, &w->other_setting_count, "", broker);
 }
 
 void poll_scope_free(struct poll_scope *w)
 {
-    free_names(w->other_settings, w->other_setting_count);
-    free_names(w->settings, w->setting_count);
-    free_names(w->partitions, w->partition_count);
-    free_names(w->groups, w->group_count);
-    free_names(w->lookups, w->lookup_count);
+    arena_free(&w->arena);
     mem_free(w->service_subject);
     memset(w, 0, sizeof *w);
 }

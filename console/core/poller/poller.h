@@ -71,7 +71,7 @@ enum {
 /* Identifies something to poll: a partition (topic name and index), a group (group id; `number` is
  * 0), or the topic or broker whose configs are needed. */
 struct poll_name {
-    char *name;
+    const char *name;
     int64_t number;
 };
 
@@ -130,6 +130,7 @@ struct poll_scope {
     const struct settings *services;
     int service_detail;    /* See enum service_detail. */
     char *service_subject; /* The object of that detail, or NULL. Owned. */
+    struct arena arena;    /* Holds the lists of names. */
 };
 enum { POLL_ALL_PARTITIONS = -1 }; /* As a partition index, it names the whole topic. */
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
