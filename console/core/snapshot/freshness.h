@@ -16,6 +16,13 @@ bool model_sample_is_stale(const struct model *m, int64_t read_ms);
  * Offline partitions, followers on stopped brokers and unauthorized groups do not count. */
 int64_t model_oldest_lag_age_ms(const struct model *m);
 
+/* Returns `value` if the data that it comes from was read, and else MODEL_DENIED or MODEL_UNKNOWN.
+ */
+static inline int64_t model_if_read(enum model_state state, int64_t value)
+{
+    return state == MODEL_READ ? value : state == MODEL_UNAUTHORIZED ? MODEL_DENIED : MODEL_UNKNOWN;
+}
+
 /* Returns why a category of data is missing or out of date, or NULL. */
 const char *model_part_error(const struct model *m, enum model_part_id part);
 /* Returns true if that is because the server does not offer it, or the user may not read it. */

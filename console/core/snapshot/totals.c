@@ -1,5 +1,6 @@
 #include "console/core/snapshot/totals.h"
 
+#include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_type.h"
 
 static int64_t count_records(int64_t log_start_offset, int64_t end_offset)
@@ -49,17 +50,9 @@ int64_t totals_unassigned_records(const struct model_group *g, const struct mode
     return total;
 }
 
-/* Returns the start of a total over the group's offsets, which may not all have been read. */
-static struct field_value begin_total(const struct model_group *g)
-{
-    return value_number(g->offsets_state == MODEL_READ           ? MODEL_NONE
-                        : g->offsets_state == MODEL_UNAUTHORIZED ? MODEL_DENIED
-                                                                 : MODEL_UNKNOWN);
-}
-
 struct field_value totals_group_lag(const struct model_group *g)
 {
-    struct field_value lag = begin_total(g);
+    struct field_value lag = value_number(model_if_read(g->offsets_state, MODEL_NONE));
     for (int i = 0; i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];
         value_add(&lag, o->is_unsubscribed ? value_number(0) : totals_offset_lag(o));
@@ -70,7 +63,7 @@ struct field_value totals_group_lag(const struct model_group *g)
 
 struct field_value totals_group_unread(const struct model_group *g)
 {
-    struct field_value unread = begin_total(g);
+    struct field_value unread = value_number(model_if_read(g->offsets_state, MODEL_NONE));
     for (int i = 0; i < g->offset_count; i++) {
         value_add(&unread, value_number(totals_unread_records(&g->offsets[i])));
     }

@@ -20,6 +20,7 @@
 #include "console/core/poller/responses/reported_activity.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_type.h"
 
 enum {
@@ -152,9 +153,7 @@ void group_update_merge(struct model *draft, struct model_group *g)
             if (o == NULL) {
                 o = &next.offsets[next.offset_count++];
                 *o = model_offset_of(a->topic, a->partition);
-                o->committed = g->offsets_state == MODEL_READ           ? MODEL_NONE
-                               : g->offsets_state == MODEL_UNAUTHORIZED ? MODEL_DENIED
-                                                                        : MODEL_UNKNOWN;
+                o->committed = model_if_read(g->offsets_state, MODEL_NONE);
             }
             o->member = i;
         }

@@ -23,11 +23,6 @@ static int64_t if_epochs(const struct model_group *g, int64_t value)
     return group_type_of(g)->has_epochs ? value : MODEL_NONE;
 }
 
-static int64_t if_read(enum model_state state, int64_t value)
-{
-    return state == MODEL_READ ? value : state == MODEL_UNAUTHORIZED ? MODEL_DENIED : MODEL_UNKNOWN;
-}
-
 static int64_t if_current(const struct model *m, const struct model_group *g, int64_t value)
 {
     return model_sample_is_stale(m, g->offsets_read_ms) ? MODEL_UNKNOWN : value;
@@ -53,8 +48,8 @@ static const char *progress_name(enum model_progress progress)
 
 static struct field_value list_subscriptions(struct arena *arena, const struct model_group *g)
 {
-    struct field_value topics =
-        value_number(group_type_of(g)->has_share_state ? if_read(g->members_state, 0) : MODEL_NONE);
+    struct field_value topics = value_number(
+        group_type_of(g)->has_share_state ? model_if_read(g->members_state, 0) : MODEL_NONE);
     for (int i = 0; model_known(topics.number) && i < g->subscription_count; i++) {
         value_append(arena, &topics)->text = g->subscriptions[i].topic;
     }
@@ -335,8 +330,8 @@ GETTER(get_assigned_epoch, if_epochs(it, it->assigned_epoch))
 GETTER(get_members_behind, if_epochs(it, it->members_behind))
 GETTER(get_progress, progress_name(model_current_progress(m, it)))
 GETTER(get_commit_interval, if_positive(it->commit_interval_ms))
-GETTER(get_members, value_list(it->members, if_read(it->members_state, it->member_count)))
-GETTER(get_offsets, value_list(it->offsets, if_read(it->offsets_state, it->offset_count)))
+GETTER(get_members, value_list(it->members, model_if_read(it->members_state, it->member_count)))
+GETTER(get_offsets, value_list(it->offsets, model_if_read(it->offsets_state, it->offset_count)))
 GETTER(get_subscribed_topics, list_subscriptions(at->arena, it))
 GETTER(get_topology_epoch, it->topology != NULL ? it->topology->epoch : MODEL_NONE)
 GETTER(get_subtopologies,
