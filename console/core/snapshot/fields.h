@@ -83,7 +83,7 @@ struct field {
     const char *prefix;
     struct field_table *of; /* The fields of a STRUCT, OPTIONAL or LIST. */
     uint16_t count_offset;
-    /* The series that fills the member (cluster/responses/numbers.h), or NULL. */
+    /* The series that fills the member (poller/responses/numbers.h), or NULL. */
     const char *metric;
 
     const char

@@ -62,7 +62,7 @@ struct history_source {
     int64_t logins_from_ms;
     int64_t topic_uses_from_ms;
 
-    /* The rest belongs to cluster/poll_history.c. */
+    /* The rest belongs to poller/poll_history.c. */
     bool is_reading;
     int pages;
     uint64_t round; /* The poll in which the last read began. */

@@ -1,5 +1,5 @@
 /* Transactions, as their coordinators and the leaders of their partitions report them (KIP-664).
- * cluster/responses/transaction_scan.h collects them. All memory belongs to the snapshot. */
+ * poller/responses/transaction_scan.h collects them. All memory belongs to the snapshot. */
 #pragma once
 
 #include "console/base/text_format.h"
