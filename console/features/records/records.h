@@ -4,6 +4,8 @@
 #include "console/features/records/commands/record_options.h"
 #include "console/features/records/commands/set_aside_consume.h"
 #include "console/features/records/formats/format.h"
+#include "console/features/records/formats/schema_context.h"
+#include "console/features/records/formats/schema_rules.h"
 #include "console/features/records/scan/key_sample.h"
 #include "console/features/records/scan/query.h"
 #include "console/features/records/scan/range_scan.h"

@@ -3,9 +3,8 @@
 #include "common/secrets/read_file.h"
 #include "console/base/json_document.h"
 #include "console/base/json_strings.h"
-#include "console/core/poller/schema_context.h"
-#include "console/core/poller/schema_rules.h"
 #include "console/core/snapshot/model.h"
+#include "console/features/records/records.h"
 
 enum { REGISTRY_MAX_REASONS = 100, REGISTRY_MAX_CHECKED_VERSIONS = 1000 };
 

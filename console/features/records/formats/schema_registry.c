@@ -1,8 +1,8 @@
 #include "console/features/records/formats/schema_registry.h"
 
 #include "console/client/rest_client.h"
-#include "console/core/poller/schema_context.h"
-#include "console/core/poller/schema_rules.h"
+#include "console/features/records/formats/schema_context.h"
+#include "console/features/records/formats/schema_rules.h"
 
 enum {
     MAX_RESPONSE_BYTES = 2 << 20,

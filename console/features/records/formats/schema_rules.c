@@ -1,4 +1,4 @@
-#include "console/core/poller/schema_rules.h"
+#include "console/features/records/formats/schema_rules.h"
 
 #include "console/base/json_strings.h"
 #include "console/base/text_format.h"

@@ -1,4 +1,4 @@
-#include "console/core/poller/schema_context.h"
+#include "console/features/records/formats/schema_context.h"
 
 #define CONTEXT_PREFIX ":."
 
