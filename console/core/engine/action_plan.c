@@ -1,7 +1,5 @@
 #include "console/core/engine/action_plan.h"
 
-#include "common/wire/wire.h"
-
 int action_rows_of_topic(const struct action_plan *plan, int first)
 {
     int count = 0;
@@ -84,17 +82,4 @@ bool action_row_changes(const struct action_plan *plan, const struct action_row 
         any = any || action_row_needs(plan, row, (enum action_phase)phase);
     }
     return any;
-}
-
-int action_batch_find(const struct action_plan *plan, struct action_batch batch,
-                      struct wire_str topic, int32_t partition)
-{
-    for (int i = batch.from; i < batch.to; i++) {
-        const struct action_row *row = &plan->rows[i];
-        if (row->partition == partition && wire_str_is(topic, row->topic) &&
-            action_row_needs(plan, row, batch.phase)) {
-            return i;
-        }
-    }
-    return -1;
 }

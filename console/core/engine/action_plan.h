@@ -208,8 +208,6 @@ struct action_batch {
     int from;
     int to;
 };
-struct wire_str;
-/* Returns the index in plan->rows of the given partition, or -1 if that partition is not part of
- * the request described by `batch`. */
-int action_batch_find(const struct action_plan *plan, struct action_batch batch,
-                      struct wire_str topic, int32_t partition);
+/* Declares `row` as a pointer to each row of the batch in turn. */
+#define FOR_EACH_BATCH_ROW(row, plan, batch)                                                       \
+    FOR_EACH_MUTABLE(row, (plan)->rows + (batch).from, (batch).to - (batch).from)

@@ -55,10 +55,14 @@ void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_e
 
 void admin_request_add_result(struct admin_request *r, struct admin_entry entry)
 {
-    int row = action_batch_find(r->plan, r->batch, wire_str(entry.name), entry.partition);
-    if (row >= 0) {
-        admin_request_add_row_result(r, row, action_map_coordinator_error(entry.code),
-                                     entry.message);
+    FOR_EACH_BATCH_ROW(row, r->plan, r->batch)
+    {
+        if (row->partition == entry.partition && str_equal(row->topic, entry.name) &&
+            action_row_needs(r->plan, row, r->batch.phase)) {
+            admin_request_add_row_result(r, (int)(row - r->plan->rows),
+                                         action_map_coordinator_error(entry.code), entry.message);
+            return;
+        }
     }
 }
 

@@ -22,8 +22,9 @@ bool action_has_more(const struct action *a)
 
 static bool batch_needs(const struct action *a, int phase)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        if (action_row_needs(&a->plan, &a->plan.rows[i], (enum action_phase)phase)) {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
+        if (action_row_needs(&a->plan, row, (enum action_phase)phase)) {
             return true;
         }
     }
@@ -101,12 +102,9 @@ void batch_begin(struct action *a, const struct model *m)
  * reassignment, and another to assign its new replicas. */
 static bool needs_cancellation(const struct action *a)
 {
-    bool any = false;
-    for (int i = a->batch.from; i < a->batch.to && a->batch.phase == ACTION_PHASE_REPLICAS; i++) {
-        const struct action_row *row = &a->plan.rows[i];
-        any = any || (row->cancel_first && action_row_needs(&a->plan, row, a->batch.phase));
-    }
-    return any;
+    return a->batch.phase == ACTION_PHASE_REPLICAS &&
+           ARRAY_ANY(row, a->plan.rows + a->batch.from, a->batch.to - a->batch.from,
+                     row->cancel_first && action_row_needs(&a->plan, row, a->batch.phase));
 }
 
 bool batch_is_last_request(const struct action *a)
@@ -117,18 +115,14 @@ bool batch_is_last_request(const struct action *a)
     if (needs_cancellation(a) || phase_from(a, (int)a->batch.phase + 1) < ACTION_PHASE_COUNT) {
         return false;
     }
-    for (int i = a->batch.to; i < a->plan.row_count; i++) {
-        if (action_row_changes(&a->plan, &a->plan.rows[i])) {
-            return false;
-        }
-    }
-    return true;
+    return !ARRAY_ANY(later, a->plan.rows + a->batch.to, a->plan.row_count - a->batch.to,
+                      action_row_changes(&a->plan, later));
 }
 
 void batch_mark_rows(struct action *a, enum action_row_state state)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
             row->state = state;
         }
@@ -137,8 +131,8 @@ void batch_mark_rows(struct action *a, enum action_row_state state)
 
 void batch_apply_results(struct action *a, const bool *failed)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         if (!action_row_needs(&a->plan, row, a->batch.phase)) {
             continue;
         }
@@ -148,7 +142,7 @@ void batch_apply_results(struct action *a, const bool *failed)
         for (int phase = (int)a->batch.phase + 1; phase < ACTION_PHASE_COUNT; phase++) {
             whole = whole && !action_row_needs(&a->plan, row, (enum action_phase)phase);
         }
-        if (failed[i]) {
+        if (failed[row - a->plan.rows]) {
             row->state = ACTION_ROW_FAILED;
         } else if (whole) {
             row->state = ACTION_ROW_DONE;
@@ -194,8 +188,8 @@ static bool is_reassigned(const struct action_row *row, const struct model_parti
 static void track_copies(struct action *a, const struct model *m)
 {
     a->moves.moving = 0;
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         const struct model_partition *p = partition_of(row, m);
         if (row->partition < 0 || (!a->plan.copies_data && !row->sets_dirs)) {
             continue;
@@ -217,8 +211,8 @@ static void track_copies(struct action *a, const struct model *m)
  * the last request. */
 static bool is_applied(const struct action *a, const struct model *m)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         const struct model_partition *p = partition_of(row, m);
         if (row->partition < 0 || !action_row_needs(&a->plan, row, a->batch.phase) ||
             (a->plan.copies_data && row->state == ACTION_ROW_DONE)) {
@@ -244,8 +238,8 @@ static bool is_applied(const struct action *a, const struct model *m)
  * copying. */
 static void mark_from_snapshot(struct action *a, const struct model *m)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         const struct model_partition *p = partition_of(row, m);
         bool copying = (a->plan.copies_data && p != NULL && model_is_reassigning(p)) ||
                        replica_dirs_copying(row, m);
@@ -306,18 +300,18 @@ static bool matches_preview(const struct action_plan *plan, const struct action_
            action_row_adds(row, (int32_t)row->after);
 }
 
-/* Checks whether any partition in the current batch has changed (leader, replicas or ISR) in a way
- * that invalidates the previewed plan. Returns the first such partition's index in the plan, or
- * -1. */
-static int find_changed_row(const struct action *a, const struct model *m)
+/* Returns the first row of the current batch whose partition has changed (leader, replicas or ISR)
+ * in a way that invalidates the previewed plan, or NULL. */
+static struct action_row *find_changed_row(const struct action *a, const struct model *m)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        if (a->plan.rows[i].partition >= 0 && action_row_changes(&a->plan, &a->plan.rows[i]) &&
-            !matches_preview(&a->plan, &a->plan.rows[i], m)) {
-            return i;
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
+        if (row->partition >= 0 && action_row_changes(&a->plan, row) &&
+            !matches_preview(&a->plan, row, m)) {
+            return row;
         }
     }
-    return -1;
+    return NULL;
 }
 
 static bool has_increased(int64_t now, int64_t before)
@@ -421,8 +415,8 @@ static enum batch_step check_health(struct action *a, const struct model *m, boo
 static bool collect_cancellations(const struct action *a, const struct model *m)
 {
     bool any = false;
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         const struct model_partition *p = partition_of(row, m);
         if (row->cancel_first && p != NULL && !model_is_reassigning(p)) {
             row->cancel_first = false;
@@ -433,23 +427,22 @@ static bool collect_cancellations(const struct action *a, const struct model *m)
 }
 
 /* Detects that another client started a new reassignment of a partition whose reassignment this
- * action was cancelling. Returns that partition's index in the plan, or -1 if there is none. */
-static int find_conflicting_row(const struct action *a, const struct model *m)
+ * action was cancelling. Returns that partition's row, or NULL. */
+static struct action_row *find_conflicting_row(const struct action *a, const struct model *m)
 {
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         const struct model_partition *p = partition_of(row, m);
         if (row->cancel_first && action_row_needs(&a->plan, row, a->batch.phase) && p != NULL &&
             model_is_reassigning(p) && !action_has_target_replicas(p, row->replicas)) {
-            return i;
+            return row;
         }
     }
-    return -1;
+    return NULL;
 }
 
-static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
+static enum batch_step stop_at(struct action *a, struct action_row *row, char why[TEXT_MAX])
 {
-    struct action_row *row = &a->plan.rows[index];
     a->moves.moving -= a->moves.moving > 0;
     row->state = ACTION_ROW_FAILED;
     text_add(why, "partition %s-%d changed after it was previewed", TEXT_SAFE(row->topic),
@@ -462,8 +455,8 @@ static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
 static bool revert_blocked_rows(struct action *a, const struct model *m)
 {
     bool any = false;
-    for (int i = a->batch.from; i < a->batch.to && a->batch.phase == ACTION_PHASE_REPLICAS; i++) {
-        struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         const struct model_partition *p = partition_of(row, m);
         struct action_brokers target = action_row_assignment(row, a->batch.phase);
         if (p != NULL && model_is_reassigning(p) && action_has_target_replicas(p, target) &&
@@ -479,20 +472,11 @@ static bool revert_blocked_rows(struct action *a, const struct model *m)
     return any;
 }
 
-static int count_reverted(const struct action *a)
-{
-    int count = 0;
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        count += a->plan.rows[i].is_reverted;
-    }
-    return count;
-}
-
 enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     ASSERT(a->state == ACTION_VERIFYING);
     track_copies(a, m);
-    if (a->stop && revert_blocked_rows(a, m)) {
+    if (a->stop && a->batch.phase == ACTION_PHASE_REPLICAS && revert_blocked_rows(a, m)) {
         return BATCH_STEP_SEND;
     }
     /* Another console may have set a throttle while the batch was copying. */
@@ -502,10 +486,12 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
     bool cancelled = collect_cancellations(a, m);
     bool applied = is_applied(a, m);
     int phase = phase_from(a, (int)a->batch.phase + 1);
-    if (applied && phase == ACTION_PHASE_COUNT && count_reverted(a) > 0) {
+    int reverted = ARRAY_SUM(int, row, a->plan.rows + a->batch.from, a->batch.to - a->batch.from,
+                             row->is_reverted);
+    if (applied && phase == ACTION_PHASE_COUNT && reverted > 0) {
         batch_mark_rows(a, ACTION_ROW_DONE);
-        text_add(why, "cancelled %d move%s to a broker that is down", count_reverted(a),
-                 text_plural(count_reverted(a)));
+        text_add(why, "cancelled %d move%s to a broker that is down", reverted,
+                 text_plural(reverted));
         return BATCH_STEP_STOP;
     }
     if (applied && batch_is_last_request(a)) {
@@ -519,8 +505,8 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
     if (step != BATCH_STEP_SEND) {
         return step;
     }
-    int conflict = find_conflicting_row(a, m);
-    if (conflict >= 0) {
+    struct action_row *conflict = find_conflicting_row(a, m);
+    if (conflict != NULL) {
         mark_from_snapshot(a, m);
         return stop_at(a, conflict, why);
     }
@@ -549,9 +535,9 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         text_add(why, "requested by the operator");
         return BATCH_STEP_STOP;
     }
-    int row = find_changed_row(a, m);
-    if (row >= 0) {
-        return stop_at(a, row, why);
+    struct action_row *changed = find_changed_row(a, m);
+    if (changed != NULL) {
+        return stop_at(a, changed, why);
     }
     a->batch.phase = (enum action_phase)phase_from(a, 0);
     ASSERT(a->batch.phase < ACTION_PHASE_COUNT);

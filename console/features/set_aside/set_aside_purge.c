@@ -158,8 +158,9 @@ static void send_purge(struct admin_request *r, UNUSED const struct action *a)
 {
     const struct purged_item *first = r->plan->rows[r->batch.from].data;
     struct purge_set_aside_request body = {.only_reclaimable = r->plan->confirm_name[0] == '\0'};
-    for (int i = r->batch.from; i < r->batch.to; i++) {
-        const struct purged_item *item = r->plan->rows[i].data;
+    FOR_EACH_BATCH_ROW(row, r->plan, r->batch)
+    {
+        const struct purged_item *item = row->data;
         ASSERT(item->broker == first->broker);
         *PUSH_ITEM(&r->arena, body.items) = item->named;
     }
@@ -178,7 +179,8 @@ static bool is_erased(const struct model *m, const struct purged_item *purged)
 static enum batch_step await_erasure(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     const struct purged_item *waiting = NULL;
-    FOR_EACH_MUTABLE(row, a->plan.rows + a->batch.from, a->batch.to - a->batch.from) {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
         if (row->state != ACTION_ROW_DONE && is_erased(m, row->data)) {
             row->state = ACTION_ROW_DONE;
             a->progress_ms = m->taken_ms;
