@@ -96,12 +96,9 @@ struct action_spec {
     /* The rows that the operator marked in a view; NULL if the command names its target. */
     struct action_mark *marks;
     int mark_count;
-    const char *marks_path; /* The file that lists the marks, or NULL. */
     struct action_copy_options copy;
     struct change_entry *entry;     /* The earlier action to resume or undo, or NULL; owned. */
     bool undo;                      /* True to undo `entry`, false to resume it. */
-    bool ends_maintenance;          /* The undo also clears a mark that `entry` has not set. */
-    bool keeps_mark;                /* An evacuation leaves the broker's existing mark as it is. */
     bool needs_password;            /* The operator must supply action.password. */
     int64_t now_ms;                 /* When the command was given; the base of relative times. */
     int64_t extra_timeout_ms;       /* Added to each wait for the cluster, for a large input. */

@@ -158,20 +158,25 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     return true;
 }
 
-/* The controller returns no leader to a broker in maintenance. To keep a maintenance mark of
- * release 0.12.0, which hands no leader off, the replicas are therefore reordered. */
 static enum err resolve_evacuation(struct action_spec *spec, const struct model *m,
                                    UNUSED struct err_text *text)
 {
-    if (!evacuation_is_possible(spec, m)) {
-        return ERR_NONE;
-    }
-    if (spec->keeps_mark && model_is_evacuated(m, spec->broker)) {
-        evacuation_select(spec, HEALING_EVACUATE_LEADERS_ONLY); /* It ends no maintenance. */
-    } else if (!spec->keeps_mark || !model_is_in_maintenance(m, spec->broker)) {
+    if (evacuation_is_possible(spec, m)) {
         evacuation_select(spec, HEALING_EVACUATE);
     }
     return ERR_NONE;
+}
+
+/* The controller returns no leader to a broker in maintenance. To keep a maintenance mark of
+ * release 0.12.0, which hands no leader off, the replicas are therefore reordered. */
+static enum err resolve_keeping_mark(struct action_spec *spec, const struct model *m,
+                                     struct err_text *text)
+{
+    if (evacuation_is_possible(spec, m) && model_is_evacuated(m, spec->broker)) {
+        evacuation_select(spec, HEALING_EVACUATE_LEADERS_ONLY); /* It ends no maintenance. */
+        return ERR_NONE;
+    }
+    return model_is_in_maintenance(m, spec->broker) ? ERR_NONE : resolve_evacuation(spec, m, text);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -183,22 +188,16 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return leads == a->plan.row_count - a->plan.change_count;
 }
 
-const struct action_ops action_evacuate = {
-    .name = "evacuate",
-    .arguments = {action_spec_set_broker},
-    .resolve = resolve_evacuation,
-    .repeats_resolve = true,
-    .plan = plan_evacuation,
-    .preview.row = action_format_leader_row,
-    .preview.confirm_hint = "y: evacuate",
-    .verify = verify,
-    .outcome.state_label = "leaders",
-    .outcome.done = evacuation_format_success,
-    .outcome.failed = "Evacuation failed",
-    .replay.undo = evacuation_replay,
-    .replay.resume = evacuation_replay,
-    PARTITION_REQUEST_OPS,
-};
+#define REORDERING_OPS                                                                             \
+    .name = "evacuate", .arguments = {action_spec_set_broker}, .repeats_resolve = true,            \
+    .plan = plan_evacuation, .preview.row = action_format_leader_row,                              \
+    .preview.confirm_hint = "y: evacuate", .verify = verify, .outcome.state_label = "leaders",     \
+    .outcome.done = evacuation_format_success, .outcome.failed = "Evacuation failed",              \
+    .replay.undo = evacuation_replay, .replay.resume = evacuation_replay, PARTITION_REQUEST_OPS
+
+const struct action_ops action_evacuate = {.resolve = resolve_evacuation, REORDERING_OPS};
+const struct action_ops action_evacuate_keeping_mark = {.resolve = resolve_keeping_mark,
+                                                        REORDERING_OPS};
 
 static enum err parse_pair(struct action_spec *spec, struct err_text *text)
 {

@@ -47,7 +47,9 @@ static bool select_undo(struct action_spec *spec, const struct model *m)
     }
     action_spec_free(spec);
     *spec = undo;
-    spec->ends_maintenance = true;
+    /* The undo also ends a maintenance that the evacuation has not begun itself. */
+    entry->has_healing = true;
+    entry->healing.operation = HEALING_BEGIN_MAINTENANCE;
     return true;
 }
 

@@ -8,6 +8,8 @@ extern const struct action_ops action_drain;
 
 /* broker_evacuate.c */
 extern const struct action_ops action_evacuate;
+/* Its undo leaves the broker the mark that it had before. */
+extern const struct action_ops action_evacuate_keeping_mark;
 extern const struct action_ops action_transfer_leaders;
 
 /* broker_fill.c */

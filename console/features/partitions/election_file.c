@@ -12,12 +12,15 @@ static enum err read_file(struct action_spec *spec, const char *word, struct err
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
     const struct json_file *f = spec->data;
-    spec->marks_path = f->path;
     spec->marks = arena_array(&spec->arena, (size_t)f->count + 1, sizeof *spec->marks);
     FOR_EACH(e, f->entries, f->count) {
         spec->marks[spec->mark_count++] = (struct action_mark){e->topic, e->partition};
     }
-    action_spec_set_kind(spec, spec->ops == &action_unclean_file ? &action_unclean : &action_elect);
+    if (spec->ops == &action_unclean_file) {
+        action_spec_set_kind(spec, &action_unclean);
+    } else {
+        spec->ops = &action_elect; /* It keeps the file as its data. */
+    }
     return json_file_check(f, m, text) ? ERR_NONE : ERR_NOT_FOUND;
 }
 

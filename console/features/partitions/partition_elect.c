@@ -7,6 +7,7 @@
 #include "console/core/snapshot/links.h"
 #include "console/features/partitions/kinds.h"
 #include "console/features/partitions/partition_replay.h"
+#include "console/core/engine/json_file.h"
 
 /* Returns true if the preferred replica is marked, and the current leader is a better one. */
 static bool is_passed_over(const struct model *m, const struct model_partition *p)
@@ -150,9 +151,10 @@ static void describe_marks(struct action_plan *plan, const struct action_spec *s
 static bool plan_elections(struct action_plan *plan, const struct action_spec *spec,
                            const struct model *m, struct err_text *text)
 {
-    if (spec->marks_path != NULL) {
+    const struct json_file *file = spec->data; /* See election_file.c. */
+    if (file != NULL) {
         text_add(plan->title, "Elect the preferred leaders of the partitions in %s",
-                 TEXT_SAFE(spec->marks_path));
+                 TEXT_SAFE(file->path));
     } else if (spec->marks != NULL) {
         text_add(plan->title, "Elect the preferred leaders of the marked rows");
         describe_marks(plan, spec);

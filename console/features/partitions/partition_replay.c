@@ -270,8 +270,7 @@ static void replay_healing(struct action_plan *plan, const struct action_spec *s
 {
     const struct change_entry *entry = spec->entry;
     const struct model_broker *b = model_find_broker(m, spec->broker);
-    enum healing_operation operation =
-        spec->ends_maintenance ? HEALING_BEGIN_MAINTENANCE : entry->healing.operation;
+    enum healing_operation operation = entry->healing.operation;
     bool marks = (operation == HEALING_BEGIN_MAINTENANCE) != spec->undo;
     if (operation == HEALING_START) {
         undo_intent(plan, entry, m);
@@ -316,7 +315,7 @@ bool partition_replay_plan(struct action_plan *plan, const struct action_spec *s
     }
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     validate(plan, total);
-    if (entry->has_healing || spec->ends_maintenance) {
+    if (entry->has_healing) {
         replay_healing(plan, spec, m);
     }
     if (plan->copies_data) {

@@ -5,12 +5,13 @@
 #include "console/core/app/command_table.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/action_ops.h"
+#include "console/features/brokers/brokers.h"
 
 /* An action sends nothing if the cluster changes while its plan is checked, as a busy one may. */
 enum { MAX_ATTEMPTS = 5, MIN_TIMEOUT_MS = 30000 };
 
 struct move {
-    const char *command;
+    const struct action_ops *action;
     const char *argument;
     const char *goal;
     /* Waits until the next attempt can succeed. */
@@ -29,12 +30,11 @@ static enum attempt attempt_move(struct restart_run *run, const struct options *
     struct action_spec spec = {0};
     struct err_text text;
     patient.timeout_ms = MAX(o->timeout_ms, MIN_TIMEOUT_MS);
-    if (action_parse(&spec, command_named(command_table(), move->command)->action, &move->argument,
-                     1, clock_ms(), run->journal, &text) != ERR_NONE) {
+    if (action_parse(&spec, move->action, &move->argument, 1, clock_ms(), run->journal, &text) !=
+        ERR_NONE) {
         text_add(why, "%s", text.text);
         return ATTEMPT_FINAL;
     }
-    spec.keeps_mark = true; /* An operator's evacuation outlasts the restart. */
     struct action_run step = {.options = &patient,
                               .journal = run->journal,
                               .confirmed = true,
@@ -77,7 +77,8 @@ bool restart_leaders_evacuate(struct restart_run *run, struct restart_node *node
                               const struct options *o)
 {
     char *id = TEXT_FORMAT("%d", (int)node->id);
-    struct move move = {"broker evacuate", id, "move its leaders away",
+    /* An operator's evacuation outlasts the restart. */
+    struct move move = {&action_evacuate_keeping_mark, id, "move its leaders away",
                         .wait = restart_wait_until_safe};
     if (!run_move(run, node, o, &move)) {
         return false;
@@ -98,8 +99,8 @@ bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
                              const struct options *o)
 {
     char id[ACTION_ENTRY_ID_BYTES] = "";
-    struct move move = {"change undo", id, "restore its leaders",
-                        .wait = restart_wait_until_rejoined};
+    struct move move = {command_named(command_table(), "change undo")->action, id,
+                        "restore its leaders", .wait = restart_wait_until_rejoined};
     node->unrestored = 0;
     while (change_journal_previous_step(run->journal, change_journal_procedure_id(run->journal),
                                         "evacuate", node->id, id)) {
@@ -115,7 +116,7 @@ bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
         }
     }
     if (node->was_taken_over) {
-        move.command = "broker return-leaders";
+        move.action = &action_restore;
         move.argument = TEXT_FORMAT("%d", (int)node->id);
         if (!run_move(run, node, o, &move)) {
             return false;
