@@ -112,7 +112,8 @@ struct action_replay {
  * `parse`, which calls action_spec_set_kind(). */
 struct action_ops {
     const char *name; /* The name in the change journal, such as "elect". It must never change. */
-    size_t data_size; /* The size of spec->data, which starts zeroed. */
+    /* The size of spec->data, which starts zeroed. Default: that of the struct of `parameters`. */
+    size_t data_size;
 
     /* These three read the command, in this order. Each may be NULL. The command's synopsis has
      * checked the number of arguments. Each of `arguments` reads one, if it is given.
@@ -240,6 +241,8 @@ void action_reserve_rows(struct action_plan *plan, const struct model *m);
 /* Appends an entry for partition `p` to the plan and returns it. The entry's old and new leader
  * both start as the current leader. */
 struct action_row *action_add_partition(struct action_plan *plan, const struct model_partition *p);
+/* A preview.row operation that shows only the row's from_text. */
+void action_format_old_value(const struct action_row *r, char out[TEXT_MAX]);
 /* Appends to `out` a partition's planned leader and replica changes, or why they will be
  * skipped. */
 void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX]);

@@ -19,7 +19,8 @@ const struct action_ops *action_kind_named(const char *name)
 void *action_spec_set_kind(struct action_spec *spec, const struct action_ops *ops)
 {
     spec->ops = ops;
-    spec->data = ops->data_size == 0 ? NULL : arena_alloc(&spec->arena, ops->data_size);
+    size_t size = MAX(ops->data_size, parameter_struct_size(ops->parameters));
+    spec->data = size == 0 ? NULL : arena_alloc(&spec->arena, size);
     return spec->data;
 }
 
@@ -57,7 +58,6 @@ enum err action_parse_command(struct action_spec *spec, const struct action_ops 
                               const struct action_arguments *arguments, int64_t now_ms,
                               struct change_journal *journal, struct err_text *text)
 {
-    ASSERT(parameter_struct_size(ops->parameters) <= ops->data_size);
     action_spec_init(spec, ops);
     spec->now_ms = now_ms;
     spec->journal = journal;

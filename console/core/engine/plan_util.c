@@ -261,6 +261,11 @@ struct action_row *action_add_partition(struct action_plan *plan, const struct m
     return row;
 }
 
+void action_format_old_value(const struct action_row *r, char out[TEXT_MAX])
+{
+    text_add(out, "%s", TEXT_SAFE(r->from_text));
+}
+
 void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX])
 {
     text_add(out, "leader %s", TEXT_NUMBER(r->before));

@@ -199,14 +199,17 @@ const struct action_ops action_evacuate = {.resolve = resolve_evacuation, REORDE
 const struct action_ops action_evacuate_keeping_mark = {.resolve = resolve_keeping_mark,
                                                         REORDERING_OPS};
 
-static enum err parse_pair(struct action_spec *spec, struct err_text *text)
+static enum err set_leader(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    struct broker_pair *pair = spec->data;
-    *pair = (struct broker_pair){spec->broker, MODEL_NO_BROKER};
-    return spec->arg_count == 0 ? ERR_NONE
-                                : action_parse_number(spec->args[0], "a broker id", 0, INT32_MAX,
-                                                      &pair->follower, text);
+    RETURN_IF_ERROR(action_spec_set_broker(spec, word, text));
+    *(struct broker_pair *)spec->data = (struct broker_pair){spec->broker, MODEL_NO_BROKER};
+    return ERR_NONE;
 }
+
+static const struct parameter pair_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct broker_pair, follower), .parse = parameter_parse_broker},
+    {.name = nullptr},
+};
 
 static enum err resolve_pair(struct action_spec *spec, const struct model *m,
                              UNUSED struct err_text *text)
@@ -265,9 +268,8 @@ static bool verify_pair(const struct action *a, const struct model *m, char now[
 
 const struct action_ops action_transfer_leaders = {
     .name = "transfer-leaders",
-    .data_size = sizeof(struct broker_pair),
-    .arguments = {action_spec_set_broker},
-    .parse = parse_pair,
+    .arguments = {set_leader},
+    .parameters = pair_parameters,
     .resolve = resolve_pair,
     .repeats_resolve = true,
     .plan = plan_pair,

@@ -8,6 +8,19 @@
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];
 
+/* The data of every kind. Only those that start or cancel a goal fill it in. */
+struct goal {
+    struct controller_plan plan; /* First, because controller_plan_query() reads spec->data. */
+    const char *trigger;
+    const char *broker; /* May be NULL. */
+};
+
+static const struct parameter goal_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct goal, trigger)},
+    {PARAMETER_ARGUMENT, STORED_IN(struct goal, broker)},
+    {.name = nullptr},
+};
+
 static struct action_healing request_of(const struct action_spec *spec)
 {
     enum healing_operation operation = HEALING_START;
@@ -20,17 +33,16 @@ static struct action_healing request_of(const struct action_spec *spec)
 
 static enum err parse_goal(struct action_spec *spec, struct err_text *text)
 {
-    for (int i = 0; i < HEALING_TRIGGER_COUNT; i++) {
-        if (strcmp(spec->args[0], healing_trigger_name(i)) == 0 &&
-            spec->arg_count == 1 + healing_trigger_has_broker(i)) {
-            ((struct controller_plan *)spec->data)->trigger = (enum healing_trigger)i;
-            return spec->arg_count == 1 ? ERR_NONE
-                                        : action_spec_set_broker(spec, spec->args[1], text);
-        }
+    struct goal *goal = spec->data;
+    int trigger =
+        FIND_INDEX(i, HEALING_TRIGGER_COUNT, str_equal(goal->trigger, healing_trigger_name(i)));
+    if (trigger < 0 || healing_trigger_has_broker(trigger) != (goal->broker != NULL)) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "expected rebuild, drain or fill with a broker id, or rack, disk, grow or "
+                        "rebalance alone");
     }
-    return ERR_FAIL(
-        text, ERR_INVALID,
-        "expected rebuild, drain or fill with a broker id, or rack, disk, grow or rebalance alone");
+    goal->plan.trigger = (enum healing_trigger)trigger;
+    return goal->broker == NULL ? ERR_NONE : action_spec_set_broker(spec, goal->broker, text);
 }
 
 static bool is_in_effect(struct action_healing request, const struct model *m)
@@ -131,16 +143,17 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 }
 
 #define KIND(ops, ...)                                                                             \
-    const struct action_ops ops = {__VA_ARGS__, .data_size = sizeof(struct controller_plan),       \
+    const struct action_ops ops = {__VA_ARGS__, .data_size = sizeof(struct goal),                  \
                                    .plan = plan_request, .verify = verify,                         \
                                    .outcome.state_label = "state"}
 
-KIND(action_healing_accept, .name = "healing-accept", .parse = parse_goal,
-     .reads.query = controller_plan_query, .reads.extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS,
+KIND(action_healing_accept, .name = "healing-accept", .parameters = goal_parameters,
+     .parse = parse_goal, .reads.query = controller_plan_query,
+     .reads.extra_timeout_ms = CONTROLLER_PLAN_TIMEOUT_MS,
      .reads.needs.parts = 1u << MODEL_LOG_DIRS, .preview.row = rebalance_format_row,
      .replay.irreversible = "completed moves stay; `healing cancel` stops the others");
-KIND(action_healing_cancel, .name = "healing-cancel", .parse = parse_goal,
-     .replay.irreversible = "request or accept the work again instead");
+KIND(action_healing_cancel, .name = "healing-cancel", .parameters = goal_parameters,
+     .parse = parse_goal, .replay.irreversible = "request or accept the work again instead");
 KIND(action_healing_pause, .name = "healing-pause", .replay.undo = undo);
 KIND(action_healing_resume, .name = "healing-resume", .replay.undo = undo);
 KIND(action_begin_maintenance, .name = "begin-maintenance", .arguments = {action_spec_set_broker},

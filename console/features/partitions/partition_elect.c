@@ -229,7 +229,6 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 #define ELECTION_OPS                                                                               \
     .preview.confirm_hint = "y: elect", .outcome.failed = "Election failed",                       \
-    .outcome.api = "ElectLeaders",                                                                 \
     .outcome.unknown =                                                                             \
         "The election may have succeeded and will not be retried. Check the current leader.",      \
     .reads.needs.broken_links = true, .outcome.advice = action_elect_advice,                       \
@@ -244,24 +243,22 @@ const struct action_ops action_elect_one = {
     ELECTION_OPS,
 };
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err set_target(struct action_spec *spec, const char *word, struct err_text *text)
 {
     /* No topic name has an equals sign. */
-    if (spec->arg_count > 0 && starts_with(spec->args[0], "broker=")) {
-        return action_spec_set_broker(spec, spec->args[0] + strlen("broker="), text);
+    if (starts_with(word, "broker=")) {
+        return action_spec_set_broker(spec, word + strlen("broker="), text);
     }
-    enum err e = spec->arg_count == 0
-                     ? ERR_NONE
-                     : action_spec_set_topic_or_partition(spec, spec->args[0], text);
+    RETURN_IF_ERROR(action_spec_set_topic_or_partition(spec, word, text));
     if (spec->partition >= 0) {
         action_spec_set_kind(spec, &action_elect_one);
     }
-    return e;
+    return ERR_NONE;
 }
 
-static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
 {
-    (void)text;
     if (action_spec_split_topic(spec, m)) {
         action_spec_set_kind(spec, &action_elect_one);
     }
@@ -270,7 +267,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
 
 const struct action_ops action_elect = {
     .name = "elect-many",
-    .parse = parse,
+    .arguments = {set_target},
     .resolve = resolve,
     .plan = plan_elections,
     .preview.row = action_format_leader_row,

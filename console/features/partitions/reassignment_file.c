@@ -24,6 +24,8 @@ enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 #define REMOVAL_ADVICE "To remove the throttles, run: barnabas cluster throttle off"
 
 struct request {
+    const char *file_argument; /* @FILE */
+    const char *operation;     /* "verify", "cancel", broker ids, or NULL to execute the file. */
     struct json_file file;
     struct action_brokers brokers; /* The destinations for a file of topics. */
 };
@@ -403,24 +405,32 @@ const struct action_ops action_reassign_verify = {
         "the old lists of throttled replicas are not kept; set the rate again instead",
 };
 
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct request, file_argument)},
+    {PARAMETER_ARGUMENT, STORED_IN(struct request, operation)},
+    {.name = nullptr},
+};
+
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct request *request = spec->data;
-    spec->ops = spec->arg_count == 1                   ? &action_reassign_execute
-                : strcmp(spec->args[1], "cancel") == 0 ? &action_reassign_cancel
-                : strcmp(spec->args[1], "verify") == 0 ? &action_reassign_verify
-                                                       : &action_reassign_generate;
-    if (spec->ops == &action_reassign_generate &&
-        !action_parse_brokers(spec, spec->args[1], &request->brokers)) {
-        err_set(text, "%.300s: expected verify, cancel, or distinct broker ids such as 4,5,6",
-                spec->args[1]);
-        return ERR_INVALID;
+    const char *operation = request->operation;
+    enum json_file_type type = JSON_FILE_REASSIGNMENT;
+    if (operation == NULL) {
+        spec->ops = &action_reassign_execute;
+    } else if (str_equal(operation, "cancel")) {
+        spec->ops = &action_reassign_cancel;
+    } else if (str_equal(operation, "verify")) {
+        spec->ops = &action_reassign_verify;
+    } else if (action_parse_brokers(spec, operation, &request->brokers)) {
+        spec->ops = &action_reassign_generate;
+        type = JSON_FILE_TOPICS;
+    } else {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%.300s: expected verify, cancel, or distinct broker ids such as 4,5,6",
+                        operation);
     }
-    return json_file_read(spec->args[0] + 1,
-                          spec->ops == &action_reassign_generate ? JSON_FILE_TOPICS
-                                                                 : JSON_FILE_REASSIGNMENT,
-                          &spec->arena, &request->file, text);
+    return json_file_read(request->file_argument + 1, type, &spec->arena, &request->file, text);
 }
 
-const struct action_ops action_reassign_file = {.data_size = sizeof(struct request),
-                                                .parse = parse};
+const struct action_ops action_reassign_file = {.parameters = parameters, .parse = parse};

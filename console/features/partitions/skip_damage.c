@@ -330,7 +330,6 @@ static const char *advise(enum kafka_error code)
 
 const struct action_ops action_skip_damage = {
     .name = "skip-damage",
-    .data_size = sizeof(struct skip_args),
     .arguments = {set_partition},
     .parameters = parameters,
     .reads.needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},

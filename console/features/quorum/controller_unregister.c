@@ -8,11 +8,6 @@
 #include "console/core/engine/kafka_command.h"
 #include "console/features/quorum/kinds.h"
 
-static enum err parse_node(struct action_spec *spec, const char *word, struct err_text *text)
-{
-    return action_parse_number(word, "a node id", 0, INT32_MAX, &spec->broker, text);
-}
-
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, UNUSED struct err_text *text)
 {
@@ -58,7 +53,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_unregister_controller = {
     .name = "unregister-controller",
-    .arguments = {parse_node},
+    .arguments = {quorum_voters_set_node},
     .reads.needs = {.parts = 1u << MODEL_QUORUM},
     ACTION_READS_QUORUM,
     .plan = plan_unregister,

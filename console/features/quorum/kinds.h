@@ -9,6 +9,8 @@ extern const struct action_ops action_unregister_controller;
 /* quorum_voters.c */
 extern const struct action_ops action_add_voter;
 extern const struct action_ops action_remove_voter;
+/* Stores the argument NODE in spec->broker. */
+enum err quorum_voters_set_node(struct action_spec *spec, const char *word, struct err_text *text);
 
 /* The data of action_add_voter and action_remove_voter. */
 struct voter_change {

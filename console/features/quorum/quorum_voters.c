@@ -43,7 +43,7 @@ static int parse_listeners(const char *list, struct arena *arena,
     return count;
 }
 
-static enum err set_node(struct action_spec *spec, const char *word, struct err_text *text)
+enum err quorum_voters_set_node(struct action_spec *spec, const char *word, struct err_text *text)
 {
     return action_parse_number(word, "a node id", 0, INT32_MAX, &spec->broker, text);
 }
@@ -281,7 +281,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
 
 /* The command that has listeners as its second argument adds a voter. */
 #define VOTER_CHANGE                                                                               \
-    .name = "quorum-voter", .data_size = sizeof(struct voter_change), .arguments = {set_node},     \
+    .name = "quorum-voter", .arguments = {quorum_voters_set_node},                                 \
     .reads.needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS | 1u << MODEL_HEALING,      \
                     .features = true},                                                             \
     ACTION_READS_QUORUM, .plan = plan_change, .preview.row = format_row,                           \

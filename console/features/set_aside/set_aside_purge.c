@@ -136,11 +136,6 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-static void format_row(const struct action_row *row, char out[TEXT_MAX])
-{
-    text_add(out, "%s", TEXT_SAFE(row->from_text));
-}
-
 static void read_purge(struct admin_request *r, const struct admin_result *result)
 {
     const struct purge_set_aside_response *response = result->response;
@@ -218,7 +213,7 @@ const struct action_ops action_set_aside_purge = {
     .reads.is_fresh = is_fresh,
     .reads.awaited_node = "the brokers",
     .plan = plan_purge,
-    .preview.row = format_row,
+    .preview.row = action_format_old_value,
     .send = send_purge,
     .advance = await_erasure,
     .verify = verify,
