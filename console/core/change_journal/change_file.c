@@ -299,8 +299,7 @@ static const char *text_or_null(struct arena *a, const json_t *o, const char *na
 
 static const char *string_of(struct arena *a, const json_t *o, const char *name)
 {
-    const char *s = text_or_null(a, o, name);
-    return text_or(s, "");
+    return text_or(text_or_null(a, o, name), "");
 }
 
 static int64_t number_of(const json_t *o, const char *name)
@@ -328,27 +327,27 @@ static struct action_brokers brokers_of(struct arena *a, const json_t *o, const 
 
 static void read_row(struct change_entry *r, const json_t *o)
 {
+    struct arena *arena = &r->row_arena;
     struct action_row *row = &r->rows[r->row_count++];
     *row = (struct action_row){
-        .topic = string_of(&r->arena, o, "topic"),
+        .topic = string_of(arena, o, "topic"),
         .partition = (int32_t)number_of(o, "partition"),
         .before = number_of(o, "before"),
         .after = number_of(o, "after"),
-        .from_text = text_or_null(&r->arena, o, "from"),
-        .to_text = text_or_null(&r->arena, o, "to"),
-        .detail = text_or_null(&r->arena, o, "detail"),
-        .skip_reason = text_or_null(&r->arena, o, "skip_reason"),
-        .replicas = brokers_of(&r->arena, o, "replicas_before"),
-        .to_replicas = brokers_of(&r->arena, o, "replicas_after"),
-        .group = text_or_null(&r->arena, o, "group"),
+        .from_text = text_or_null(arena, o, "from"),
+        .to_text = text_or_null(arena, o, "to"),
+        .detail = text_or_null(arena, o, "detail"),
+        .skip_reason = text_or_null(arena, o, "skip_reason"),
+        .replicas = brokers_of(arena, o, "replicas_before"),
+        .to_replicas = brokers_of(arena, o, "replicas_after"),
+        .group = text_or_null(arena, o, "group"),
     };
     const json_t *dirs = json_object_get(o, "log_dirs");
-    struct action_dir_move *moves =
-        arena_array(&r->arena, json_array_size(dirs) + 1, sizeof *moves);
+    struct action_dir_move *moves = arena_array(arena, json_array_size(dirs) + 1, sizeof *moves);
     JSON_FOR_EACH(move, dirs) {
         moves[row->dir_count++] = (struct action_dir_move){id_of(number_of(move, "broker")),
-                                                           text_or_null(&r->arena, move, "before"),
-                                                           text_or_null(&r->arena, move, "after")};
+                                                           text_or_null(arena, move, "before"),
+                                                           text_or_null(arena, move, "after")};
     }
     row->dirs = moves;
     const char *id = JSON_TEXT(o, "topic_id");
@@ -369,6 +368,7 @@ static int64_t read_head(struct change_entry *r, const json_t *o)
     r->parent = string_of(&r->arena, o, "parent");
     r->undoes = string_of(&r->arena, o, "undoes");
     r->is_procedure = json_is_true(json_object_get(o, "procedure"));
+    r->notes = r->is_procedure ? json_array() : NULL;
     r->server = string_of(&r->arena, o, "server");
     r->group = string_of(&r->arena, o, "group");
     r->topic = string_of(&r->arena, o, "topic");
@@ -378,14 +378,11 @@ static int64_t read_head(struct change_entry *r, const json_t *o)
     r->irreversible = string_of(&r->arena, o, "irreversible_reason");
     r->shortens_retention = json_is_true(json_object_get(o, "shortens_retention"));
     r->estimated_records = number_of(o, "estimated_records");
-    const json_t *changes = json_object_get(o, "phases");
-    for (size_t i = 0; i < json_array_size(changes); i++) {
-        const char *name = json_string_value(json_array_get(changes, i));
-        for (int phase = 0; name != NULL && phase < ACTION_PHASE_COUNT; phase++) {
-            r->phases |= strcmp(name, change_file_phase_name((enum action_phase)phase)) == 0
-                             ? 1u << phase
-                             : 0;
-        }
+    JSON_FOR_EACH(name, json_object_get(o, "phases")) {
+        int phase = FIND_INDEX(
+            i, ACTION_PHASE_COUNT,
+            str_equal(json_string_value(name), change_file_phase_name((enum action_phase)i)));
+        r->phases |= phase >= 0 ? 1u << phase : 0;
     }
     r->has_healing = json_is_integer(json_object_get(o, "healing_operation"));
     r->healing.operation = (enum healing_operation)(uint8_t)number_of(o, "healing_operation");
@@ -393,14 +390,14 @@ static int64_t read_head(struct change_entry *r, const json_t *o)
     r->is_forecast = r->has_healing && r->healing.operation == HEALING_START;
     int64_t rows = number_of(o, "rows");
     bool valid = rows >= 0 && rows <= MAX_ROWS;
-    r->rows = arena_array(&r->arena, valid ? (size_t)rows + 1 : 1, sizeof *r->rows);
+    r->rows = arena_array(&r->row_arena, valid ? (size_t)rows + 1 : 1, sizeof *r->rows);
     return valid ? rows : -1;
 }
 
 static void mark_failed_rows(struct change_entry *r, const json_t *indexes)
 {
-    for (size_t i = 0; i < json_array_size(indexes); i++) {
-        json_int_t row = json_integer_value(json_array_get(indexes, i));
+    JSON_FOR_EACH(index, indexes) {
+        json_int_t row = json_integer_value(index);
         if (row >= 0 && row < r->row_count) {
             r->rows[row].state = ACTION_ROW_FAILED;
         }
@@ -410,12 +407,13 @@ static void mark_failed_rows(struct change_entry *r, const json_t *indexes)
 /* The plan lists the objects that are left out, and its end lists them again with any more. */
 static void read_omissions(struct change_entry *r, const json_t *left_out)
 {
+    struct arena *arena = &r->row_arena;
     r->omission_count = 0;
-    r->omissions = arena_array(&r->arena, json_array_size(left_out) + 1, sizeof *r->omissions);
+    r->omissions = arena_array(arena, json_array_size(left_out) + 1, sizeof *r->omissions);
     JSON_FOR_EACH(one, left_out) {
         r->omissions[r->omission_count++] = (struct action_omission){
-            string_of(&r->arena, one, "name"), id_of(number_of(one, "partition")),
-            string_of(&r->arena, one, "reason")};
+            string_of(arena, one, "name"), id_of(number_of(one, "partition")),
+            string_of(arena, one, "reason")};
     }
 }
 
@@ -428,17 +426,20 @@ static void read_line(struct change_entry *r, const json_t *o, int64_t *expected
     if (json_array_size(json_object_get(o, "left_out")) > 0) {
         read_omissions(r, json_object_get(o, "left_out"));
     }
+    if (r->is_procedure && json_object_get(o, "note") != NULL) {
+        json_array_append(r->notes, json_object_get(o, "note"));
+    }
     if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
         *expected_rows = read_head(r, o);
     } else if (json_object_get(o, "row") != NULL && r->row_count < *expected_rows) {
         read_row(r, o);
     } else if (json_is_array(moves)) {
         *expected_rows = (int64_t)json_array_size(moves);
-        r->rows = arena_array(&r->arena, json_array_size(moves) + 1, sizeof *r->rows);
+        r->rows = arena_array(&r->row_arena, json_array_size(moves) + 1, sizeof *r->rows);
         r->row_count = 0;
         r->is_forecast = false;
-        for (size_t i = 0; i < json_array_size(moves); i++) {
-            read_row(r, json_array_get(moves, i));
+        JSON_FOR_EACH(move, moves) {
+            read_row(r, move);
         }
     } else if (json_object_get(o, "planned") != NULL) {
         *planned = true;
@@ -493,24 +494,4 @@ enum err change_file_read(const char *root, const char *id, struct change_entry 
     }
     *out = r;
     return ERR_NONE;
-}
-
-json_t *change_file_read_notes(const char *id)
-{
-    char root[STATE_PATH_BYTES];
-    char path[STATE_PATH_BYTES];
-    json_t *notes = json_array();
-    if (change_file_root(root, NULL) != ERR_NONE) {
-        return notes;
-    }
-    plan_path(root, id, path);
-    AUTO_FREE char *data = read_file(path);
-    for (char *line = data, *next; line != NULL && (next = strchr(line, '\n')) != NULL;
-         line = next + 1) {
-        json_auto_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
-        if (json_object_get(o, "note") != NULL) {
-            json_array_append(notes, json_object_get(o, "note"));
-        }
-    }
-    return notes;
 }

@@ -33,10 +33,6 @@ int change_file_list(const char *root, struct arena *arena, char ***ids);
 enum err change_file_read(const char *root, const char *id, struct change_entry **out,
                           struct err_text *text);
 
-/* Returns the notes of the procedure `id`, which change_file_read() has accepted, oldest first. The
- * caller releases the array. */
-json_t *change_file_read_notes(const char *id);
-
 /* Returns the name that journal files use for a request type, such as "replicas" or "leader". */
 const char *change_file_phase_name(enum action_phase phase);
 json_t *change_file_number(int64_t n);

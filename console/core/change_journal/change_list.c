@@ -4,25 +4,6 @@
 #include "console/core/change_journal/change_file.h"
 #include "console/core/engine/undo.h"
 
-/* A plan can have many thousands of rows, so the list keeps only a copy of the header. */
-static struct change_entry *summarize(struct change_entry *full)
-{
-    struct change_entry *r = change_entry_new();
-    *r = *full;
-    r->arena = (struct arena){0};
-    r->rows = NULL;
-    r->omissions = NULL;
-    r->row_count = r->omission_count = 0;
-    const char **texts[] = {&r->kind,         &r->title,  &r->cluster_id, &r->user,
-                            &r->group,        &r->topic,  &r->status,     &r->undone_by,
-                            &r->irreversible, &r->parent, &r->undoes};
-    for (size_t i = 0; i < ARRAY_LENGTH(texts); i++) {
-        *texts[i] = arena_strdup(&r->arena, *texts[i]);
-    }
-    change_entry_free(full);
-    return r;
-}
-
 /* Journal files only grow, so an unchanged size means unchanged contents. */
 static enum err read_change(struct change_list *old, const char *root, const char *id, bool in_full,
                             struct change *c, struct err_text *text)
@@ -36,12 +17,13 @@ static enum err read_change(struct change_list *old, const char *root, const cha
             return ERR_NONE;
         }
     }
-    enum err e = change_file_read(root, id, &c->entry, text);
-    for (int i = 0; e == ERR_NONE && i < c->entry->row_count; i++) {
-        c->object_count += c->entry->rows[i].skip_reason == NULL;
+    RETURN_IF_ERROR(change_file_read(root, id, &c->entry, text));
+    c->object_count =
+        ARRAY_SUM(int, row, c->entry->rows, c->entry->row_count, row->skip_reason == NULL);
+    if (!in_full) {
+        change_entry_drop_rows(c->entry); /* A plan can have many thousands. */
     }
-    c->entry = e != ERR_NONE || in_full ? c->entry : summarize(c->entry);
-    return e;
+    return ERR_NONE;
 }
 
 void change_list_update(struct change_list *h, const char *cluster_id, const char *id)

@@ -1,5 +1,7 @@
 #include "console/core/engine/change_entry.h"
 
+#include <jansson.h>
+
 #include "console/core/engine/action_ops.h"
 
 struct change_entry *change_entry_new(void)
@@ -14,9 +16,19 @@ struct change_entry *change_entry_new(void)
 void change_entry_free(struct change_entry *r)
 {
     if (r != NULL) {
+        json_decref(r->notes);
+        arena_free(&r->row_arena);
         arena_free(&r->arena);
         mem_free(r);
     }
+}
+
+void change_entry_drop_rows(struct change_entry *r)
+{
+    arena_free(&r->row_arena);
+    r->rows = NULL;
+    r->omissions = NULL;
+    r->row_count = r->omission_count = 0;
 }
 
 bool change_entry_has_recreated_topic(const struct change_entry *r, const struct model *m)

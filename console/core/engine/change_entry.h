@@ -8,7 +8,8 @@
 #define CHANGE_HAD_NO_EFFECT "nothing was changed"
 
 struct change_entry {
-    struct arena arena; /* Owns the memory of the entry's strings and planned changes. */
+    struct arena arena;     /* Owns the entry's strings. */
+    struct arena row_arena; /* Owns `rows` and `omissions`. */
     char id[ACTION_ENTRY_ID_BYTES];
     const char *kind; /* The action's type, from action_ops.name. */
     const char *title;
@@ -22,6 +23,7 @@ struct change_entry {
     const char *undoes;    /* The id of the entry that this one undoes, or empty. */
     const char *parent;    /* The id of the procedure of which this is a step, or empty. */
     bool is_procedure;     /* See change_journal_begin_procedure(). */
+    struct json_t *notes;  /* An array of a procedure's notes, oldest first, or NULL; owned. */
     int64_t started_ms;
     int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
     bool reversible;
@@ -45,6 +47,7 @@ struct change_entry {
 
 struct change_entry *change_entry_new(void);
 void change_entry_free(struct change_entry *r); /* Accepts NULL. */
+void change_entry_drop_rows(struct change_entry *r); /* Also drops the omissions. */
 /* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
 bool change_entry_has_recreated_topic(const struct change_entry *r, const struct model *m);
 

@@ -48,13 +48,15 @@ static json_t *encode_node(const struct restart_node *node)
 static bool decode_node(struct arena *arena, const json_t *o, struct restart_node *node)
 {
     const json_t *incarnation = json_object_get(o, "incarnation");
-    const char *step = JSON_TEXT(o, "step");
+    int step = FIND_INDEX(i, RESTART_STEP_COUNT,
+                          str_equal(JSON_TEXT(o, "step"), restart_step_name((enum restart_step)i)));
     *node = (struct restart_node){
         .id = (int32_t)json_integer_value(json_object_get(o, "node")),
         .is_broker = json_is_true(json_object_get(o, "is_broker")),
         .host = json_text_decode(arena, json_object_get(o, "host")),
         .port = (int32_t)json_integer_value(json_object_get(o, "port")),
         .rack = json_text_decode(arena, json_object_get(o, "rack")),
+        .step = (enum restart_step)MAX(step, 0),
         .has_incarnation = json_is_integer(incarnation),
         .incarnation = json_integer_value(incarnation),
         .has_stopped = json_is_true(json_object_get(o, "has_stopped")),
@@ -63,11 +65,7 @@ static bool decode_node(struct arena *arena, const json_t *o, struct restart_nod
         .is_unverified = json_is_true(json_object_get(o, "is_unverified")),
         .was_taken_over = json_is_true(json_object_get(o, "was_taken_over")),
         .unrestored = (int)json_integer_value(json_object_get(o, "unrestored"))};
-    while (step != NULL && node->step < RESTART_STEP_COUNT &&
-           strcmp(step, restart_step_name(node->step)) != 0) {
-        node->step++;
-    }
-    return step != NULL && node->step < RESTART_STEP_COUNT;
+    return step >= 0;
 }
 
 enum err restart_entry_write_plan(struct change_journal *l, const struct restart_plan *plan,
@@ -118,11 +116,10 @@ static bool apply_note(struct restart_plan *plan, const json_t *note)
 enum err restart_entry_read(const struct change_entry *entry, struct restart_plan *plan,
                             struct err_text *text)
 {
-    json_auto_t *notes = change_file_read_notes(entry->id);
     bool is_valid = true;
     plan->cluster_id = arena_strdup(&plan->arena, entry->cluster_id);
-    for (size_t i = 0; is_valid && i < json_array_size(notes); i++) {
-        is_valid = apply_note(plan, json_array_get(notes, i));
+    JSON_FOR_EACH(note, entry->notes) {
+        is_valid = is_valid && apply_note(plan, note);
     }
     err_set(text,
             "the change journal has no usable plan for restart %s; run `barnabas change "
