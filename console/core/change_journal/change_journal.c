@@ -23,10 +23,18 @@
 
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
 
+static const struct {
+    const char *status; /* Of a change that ends with this result. */
+    const char *audited;
+} result_names[] = {[ACTION_DONE] = {"done", "done"},
+                    [ACTION_PARTIAL] = {"partly done", "partial"},
+                    [ACTION_REJECTED] = {CHANGE_HAD_NO_EFFECT, "rejected"},
+                    [ACTION_NOT_SENT] = {CHANGE_HAD_NO_EFFECT, "not sent"},
+                    [ACTION_UNKNOWN] = {"unknown", "unknown"}};
+
 struct change_journal {
     int plan_fd; /* The descriptor of the running action's journal file, or -1. */
     char id[ACTION_ENTRY_ID_BYTES];
-    char undoes[ACTION_ENTRY_ID_BYTES]; /* The id of the action being undone, or empty. */
     /* If a resume or undo finds nothing to change, the original action is marked as finished in the
      * journal. This is the id of the last such action, kept to avoid marking it twice. */
     char last_closed_id[ACTION_ENTRY_ID_BYTES];
@@ -87,6 +95,13 @@ static json_t *new_event_line(const char *what, const char *id)
     change_file_set(o, "user", json_text_encode(user_name(TEXT_BUFFER)));
     change_file_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
     change_file_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
+    return o;
+}
+
+static json_t *new_end_line(const char *id, const char *status)
+{
+    json_t *o = new_event_line("ended", id);
+    change_file_set(o, "end", json_text_encode(status));
     return o;
 }
 
@@ -222,18 +237,11 @@ static enum err open_plan_file(struct change_journal *l, struct action *a, struc
 {
     RETURN_IF_ERROR(change_file_root(l->root, text));
     RETURN_IF_ERROR(change_file_create_dirs(l->root, text));
-    l->undoes[0] = '\0';
     if (undone_id(a) != NULL && change_file_is_locked(l->root, undone_id(a))) {
         err_set(text, "action %s is running in another barnabas process", undone_id(a));
         return ERR_BUSY;
     }
-    enum err e;
-    if (is_resume(a)) {
-        e = reopen_plan(l, a->spec.entry->id, text);
-    } else {
-        snprintf(l->undoes, sizeof l->undoes, "%s", undone_id(a) == NULL ? "" : undone_id(a));
-        e = write_plan(l, a, text);
-    }
+    enum err e = is_resume(a) ? reopen_plan(l, a->spec.entry->id, text) : write_plan(l, a, text);
     if (e == ERR_NONE) {
         snprintf(a->entry_id, sizeof a->entry_id, "%s", l->id);
     } else {
@@ -298,11 +306,12 @@ static json_t *changes_of(const struct action *a, const bool *failed)
         }
         return list;
     }
-    for (int i = a->batch.from; i < a->batch.to; i++) {
-        if (action_row_needs(&a->plan, &a->plan.rows[i], a->batch.phase)) {
-            json_t *o = change_of(a, &a->plan.rows[i]);
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
+    {
+        if (action_row_needs(&a->plan, row, a->batch.phase)) {
+            json_t *o = change_of(a, row);
             if (failed != NULL) {
-                change_file_set(o, "failed", json_boolean(failed[i]));
+                change_file_set(o, "failed", json_boolean(failed[row - a->plan.rows]));
             }
             json_array_append_new(list, o);
         }
@@ -436,8 +445,7 @@ enum err change_journal_write_note(struct change_journal *l, json_t *note, struc
 enum err change_journal_end_procedure(struct change_journal *l, const char *status,
                                       struct err_text *text)
 {
-    json_t *o = new_event_line("ended", l->procedure_id);
-    change_file_set(o, "end", json_string(status));
+    json_t *o = new_end_line(l->procedure_id, status);
     return change_file_append(l->procedure_fd, o, l->procedure_id, text);
 }
 
@@ -460,32 +468,13 @@ struct change_journal *change_journal_begin_direct(const struct unplanned_change
 void change_journal_end_direct(struct change_journal *l, enum action_result result,
                                const char *summary)
 {
-    static const struct {
-        const char *status;
-        const char *audited;
-    } names[] = {[ACTION_DONE] = {"done", "done"},
-                 [ACTION_PARTIAL] = {"partly done", "partial"},
-                 [ACTION_REJECTED] = {CHANGE_HAD_NO_EFFECT, "rejected"},
-                 [ACTION_NOT_SENT] = {CHANGE_HAD_NO_EFFECT, "not sent"},
-                 [ACTION_UNKNOWN] = {"unknown", "unknown"}};
     struct err_text text;
     if (l != NULL &&
-        (change_journal_end_procedure(l, names[result].status, &text) != ERR_NONE ||
-         change_journal_audit_step(l, summary, names[result].audited, &text) != ERR_NONE)) {
+        (change_journal_end_procedure(l, result_names[result].status, &text) != ERR_NONE ||
+         change_journal_audit_step(l, summary, result_names[result].audited, &text) != ERR_NONE)) {
         syslog(LOG_ERR, "%s: %s", TEXT_SAFE(summary), text.text);
     }
     change_journal_free(l);
-}
-
-static const char *result_of(const struct action_response *response)
-{
-    if (response->error == ERR_NONE) {
-        return response->code == KAFKA_NONE                ? "done"
-               : action_error_is_ambiguous(response->code) ? "unknown"
-               : response->done > 0                        ? "partial"
-                                                           : "rejected";
-    }
-    return !response->not_sent ? "unknown" : response->done > 0 ? "partial" : "not sent";
 }
 
 static void append_or_log(const struct change_journal *l, const struct action *a, json_t *line)
@@ -501,7 +490,7 @@ void change_journal_write_response(struct change_journal *l, const struct action
 {
     struct err_text text;
     ASSERT(l->plan_fd >= 0);
-    const char *result = result_of(response);
+    const char *result = result_names[action_result_of(response)].audited;
     json_t *o = audit_line(l, a, "response", response->failed);
     const char *why = response->error != ERR_NONE    ? response->why
                       : response->code == KAFKA_NONE ? NULL
@@ -532,8 +521,7 @@ void change_journal_write_response(struct change_journal *l, const struct action
 static void write_end(const struct change_journal *l, const struct action *a, const char *status)
 {
     struct action_progress t = action_progress(a);
-    json_t *o = new_event_line("ended", l->id);
-    change_file_set(o, "end", json_text_encode(status));
+    json_t *o = new_end_line(l->id, status);
     change_file_set(o, "done", json_integer(t.done));
     change_file_set(o, "failed", json_integer(t.failed));
     change_file_set(o, "not_attempted", json_integer(t.left));
@@ -563,9 +551,7 @@ static void end_earlier(struct change_journal *l, const struct action *a, const 
     int fd = -1;
     enum err e = change_file_reopen(l->root, id, &fd, &text);
     if (e == ERR_NONE) {
-        json_t *end = new_event_line("ended", id);
-        change_file_set(end, "end", json_text_encode(status));
-        e = change_file_append_unsynced(fd, end, id, &text);
+        e = change_file_append_unsynced(fd, new_end_line(id, status), id, &text);
     }
     if (e == ERR_NONE && undone_by != NULL) {
         json_t *o = new_event_line("undone", id);
@@ -585,6 +571,16 @@ static void write_moves(const struct change_journal *l, const struct action *a)
 {
     json_t *moves = JSON_ARRAY_OF(row, a->plan.rows, a->plan.row_count, row_of(a, row));
     append_or_log(l, a, json_pack("{so}", "moves", moves));
+}
+
+/* An entry without a status is later offered to the operator for resuming. */
+static bool has_final_status(const struct action *a)
+{
+    if (a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN) {
+        return !action_supports_resume(a);
+    }
+    /* If a resumed action has changed nothing, its first run may still have. */
+    return a->result == ACTION_DONE || !is_resume(a);
 }
 
 void change_journal_write_outcome(struct change_journal *l, const struct action *a)
@@ -611,33 +607,14 @@ void change_journal_write_outcome(struct change_journal *l, const struct action 
         close_plan_file(l);
         return;
     }
-    switch (a->result) {
-    case ACTION_DONE:
-        write_end(l, a, "done");
-        if (l->undoes[0] != '\0') {
-            end_earlier(l, a, l->undoes, "undone", l->id);
-        }
-        break;
-    case ACTION_NOT_SENT:
-    case ACTION_REJECTED:
-        /* Record that the action changed nothing. Skip this when resuming an interrupted action,
-         * whose first run may have changed the cluster. */
-        if (!is_resume(a)) {
-            write_end(l, a, CHANGE_HAD_NO_EFFECT);
-        }
-        break;
-    case ACTION_PARTIAL:
-    case ACTION_UNKNOWN:
-        /* Write a final status only if the action cannot be resumed. An entry without a status is
-         * later offered to the operator for resuming. */
-        if (!action_supports_resume(a)) {
-            write_end(l, a, a->result == ACTION_PARTIAL ? "partly done" : "unknown");
-        }
+    if (has_final_status(a)) {
+        write_end(l, a, result_names[a->result].status);
+    }
+    if (undone_id(a) != NULL && a->result == ACTION_DONE) {
+        end_earlier(l, a, undone_id(a), "undone", l->id);
+    } else if (undone_id(a) != NULL && a->plan_completed) {
         /* Without `undone_by`, the undo can be repeated for what it left out. */
-        if (a->plan_completed && l->undoes[0] != '\0') {
-            end_earlier(l, a, l->undoes, "partly undone", NULL);
-        }
-        break;
+        end_earlier(l, a, undone_id(a), "partly undone", NULL);
     }
     close_plan_file(l);
 }
@@ -648,26 +625,24 @@ static struct change_entry *find_newest(struct change_journal *l, const struct c
                                         bool (*matches)(const struct change_entry *r,
                                                         const struct change_entry *wanted))
 {
-    struct change_entry *found = NULL;
     LOCAL_ARENA(arena);
     char **ids = NULL;
-    struct err_text text;
     int count =
-        change_file_root(l->root, &text) == ERR_NONE ? change_file_list(l->root, &arena, &ids) : 0;
-    for (int i = 0, scanned = 0; i < count; i++) {
+        change_file_root(l->root, NULL) == ERR_NONE ? change_file_list(l->root, &arena, &ids) : 0;
+    for (int i = 0, scanned = 0; i < count && scanned < MAX_SCANNED_ENTRIES; i++) {
         struct change_entry *r = NULL;
-        if (found == NULL && scanned < MAX_SCANNED_ENTRIES && !change_file_is_direct(ids[i]) &&
-            change_file_read(l->root, ids[i], &r, &text) == ERR_NONE) {
-            scanned += r->parent[0] == '\0';
-            if (strcmp(r->cluster_id, wanted->cluster_id) == 0 && matches(r, wanted) &&
-                !change_file_is_locked(l->root, r->id)) {
-                found = r;
-            } else {
-                change_entry_free(r);
-            }
+        if (change_file_is_direct(ids[i]) ||
+            change_file_read(l->root, ids[i], &r, NULL) != ERR_NONE) {
+            continue;
         }
+        if (strcmp(r->cluster_id, wanted->cluster_id) == 0 && matches(r, wanted) &&
+            !change_file_is_locked(l->root, r->id)) {
+            return r;
+        }
+        scanned += r->parent[0] == '\0';
+        change_entry_free(r);
     }
-    return found;
+    return NULL;
 }
 
 static bool is_unfinished(const struct change_entry *r, UNUSED const struct change_entry *wanted)
@@ -809,9 +784,7 @@ enum err change_journal_forget(struct change_journal *l, const char *id, struct 
     RETURN_IF_ERROR(change_journal_load(l, id, &r, text));
     enum err e = change_file_reopen(l->root, r->id, &fd, text);
     if (e == ERR_NONE && r->status[0] == '\0') {
-        json_t *o = new_event_line("ended", r->id);
-        change_file_set(o, "end", json_text_encode("forgotten"));
-        e = change_file_append(fd, o, r->id, text);
+        e = change_file_append(fd, new_end_line(r->id, "forgotten"), r->id, text);
     } else if (e == ERR_NONE && strcmp(r->status, "forgotten") != 0) {
         e = ERR_FAIL(
             text, ERR_UNSUPPORTED,

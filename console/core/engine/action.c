@@ -373,11 +373,9 @@ void action_on_response(struct action *a, const struct action_response *response
         outcome_unreachable(a, response);
     }
     /* If the request started nothing, the snapshot from before it still shows what is moving. */
-    bool rejected = response->error != ERR_NONE
-                        ? response->not_sent
-                        : response->code != KAFKA_NONE && response->done == 0 &&
-                              !action_error_is_ambiguous(response->code);
-    throttle_reconcile(a, rejected ? a->throttle.snapshot : NULL);
+    enum action_result result = action_result_of(response);
+    bool had_no_effect = result == ACTION_REJECTED || result == ACTION_NOT_SENT;
+    throttle_reconcile(a, had_no_effect ? a->throttle.snapshot : NULL);
 }
 
 /* 5. Verify */

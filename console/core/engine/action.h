@@ -198,6 +198,9 @@ enum action_result {
     ACTION_UNKNOWN   /* The request was sent and may have been applied. */
 };
 
+/* Returns what one response says about its own request. */
+enum action_result action_result_of(const struct action_response *response);
+
 /* The progress of an action that copies replicas; see copy_progress.h. */
 struct action_moves {
     int64_t total_bytes;

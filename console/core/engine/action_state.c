@@ -162,6 +162,18 @@ bool action_error_is_ambiguous(enum kafka_error code)
            code == KAFKA_NETWORK_EXCEPTION;
 }
 
+enum action_result action_result_of(const struct action_response *response)
+{
+    bool has_response = response->error == ERR_NONE;
+    if (has_response && response->code == KAFKA_NONE) {
+        return ACTION_DONE;
+    }
+    if (has_response ? action_error_is_ambiguous(response->code) : !response->not_sent) {
+        return ACTION_UNKNOWN;
+    }
+    return response->done > 0 ? ACTION_PARTIAL : has_response ? ACTION_REJECTED : ACTION_NOT_SENT;
+}
+
 bool action_error_takes_priority(enum kafka_error code, enum kafka_error so_far)
 {
     return so_far == KAFKA_NONE

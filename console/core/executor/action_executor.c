@@ -20,12 +20,7 @@ void executor_init(struct executor *executor, struct change_journal *journal,
                    struct admin_client *client, struct action *action,
                    void (*callback)(void *ctx, const struct action_response *response), void *ctx)
 {
-    memset(executor, 0, sizeof *executor);
-    executor->journal = journal;
-    executor->client = client;
-    executor->action = action;
-    executor->callback = callback;
-    executor->ctx = ctx;
+    *executor = (struct executor){journal, client, action, callback, .ctx = ctx};
 }
 
 static void on_response(void *ctx, const struct action_response *response)
