@@ -299,9 +299,9 @@ struct action_brokers action_target_replicas(struct action_plan *plan,
 /* Returns true if the partition's replica list equals `order`, or will once its ongoing
  * reassignment completes. */
 bool action_has_target_replicas(const struct model_partition *p, struct action_brokers order);
-/* Returns a copy of the partition's replica list with broker `first` moved to the front and broker
- * `last`, if it is a replica, moved to the end. */
-struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,
+/* Returns a copy of the assignment with broker `first` moved to the front and broker `last`, if it
+ * is a replica, moved to the end. */
+struct action_brokers action_reordered(struct action_plan *plan, struct action_brokers order,
                                        int32_t first, int32_t last);
 /* Writes the error message for a consumer group that was not found. The message distinguishes a
  * group that does not exist from a ListGroups failure on some broker. */

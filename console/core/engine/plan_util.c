@@ -143,21 +143,21 @@ static const char *controller_advice(enum kafka_error code)
                : action_common_advice(code);
 }
 
-struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,
+struct action_brokers action_reordered(struct action_plan *plan, struct action_brokers order,
                                        int32_t first, int32_t last)
 {
-    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    ASSERT(action_brokers_contain(order, first));
+    int32_t *ids = arena_array(&plan->arena, (size_t)order.count, sizeof *ids);
     int count = 0;
     ids[count++] = first;
-    for (int i = 0; i < p->replica_count; i++) {
-        if (p->replicas[i].broker != first && p->replicas[i].broker != last) {
-            ids[count++] = p->replicas[i].broker;
+    FOR_EACH(id, order.ids, order.count) {
+        if (*id != first && *id != last) {
+            ids[count++] = *id;
         }
     }
-    if (model_find_replica(p, last) != NULL) {
+    if (last != first && action_brokers_contain(order, last)) {
         ids[count++] = last;
     }
-    ASSERT(count == p->replica_count);
     return (struct action_brokers){ids, count};
 }
 

@@ -22,12 +22,7 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
                  "reassign`.",
                  (int)b->id);
     }
-    rebalance_plan(plan, m,
-                   (struct rebalance_goal){.kind = PLACEMENT_VACATE,
-                                           .broker = b->id,
-                                           .delegated = rebalance_delegated_plan(spec, m)},
-                   is_partial);
-    rebalance_delegate(plan, spec, m, HEALING_DRAIN);
+    rebalance_plan_goal(plan, spec, m, HEALING_DRAIN, is_partial);
     if (!held_topics_warn_stranded(spec, plan->notice) && plan->already_applied &&
         rebalance_is_delegated(spec, m)) {
         text_add(plan->notice, " Broker %d is drained, and can be switched off.", (int)b->id);

@@ -80,7 +80,7 @@ static void add_row(struct action_plan *plan, struct leader_counts *s,
         row->skip_reason = "no other replica is in sync";
     } else {
         row->after = to->broker;
-        row->to_replicas = action_reordered(plan, p, to->broker, broker);
+        row->to_replicas = action_reordered(plan, row->replicas, to->broker, broker);
         plan->change_count++;
         if (row->before != row->after) {
             (*leaders_of(s, to->broker))++;

@@ -18,12 +18,7 @@ static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
         text_add(plan->notice, "Cannot reassign: broker %d is cordoned.", (int)b->id);
     }
     text_add(plan->title, "Move an even share of replicas to broker %d", (int)b->id);
-    rebalance_plan(plan, m,
-                   (struct rebalance_goal){.kind = PLACEMENT_FILL,
-                                           .broker = b->id,
-                                           .delegated = rebalance_delegated_plan(spec, m)},
-                   cordoned || rebalance_refuses_broker(plan, b));
-    rebalance_delegate(plan, spec, m, HEALING_FILL);
+    rebalance_plan_goal(plan, spec, m, HEALING_FILL, cordoned || rebalance_refuses_broker(plan, b));
     return true;
 }
 

@@ -119,7 +119,7 @@ static void restart_value(const struct row *row, struct cell *c)
         cell_styled(c, STYLE_DIM, text_is_utf8() ? "\u2014" : "-");
     } else if (m->unreachable_ms != 0) {
         cell_text(c, NULL);
-    } else if (b->alive && b->unresponsive_since_ms != 0) {
+    } else if (b->unresponsive_since_ms != 0) {
         text_add(c->text, "no reply for %s", TEXT_AGE(model_now_ms(m) - b->unresponsive_since_ms));
     } else {
         struct outage_verdict restart = outage_judge_broker(m, b);

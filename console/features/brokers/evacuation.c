@@ -224,9 +224,8 @@ static bool mark_moved_rows(struct action *a, const struct model *m)
 
 /* The partitions that have yet to move, including those created since the preview. */
 struct remainder {
-    int movable_count;
     int blocked_count;
-    const struct model_partition *movable; /* One of them, or NULL. */
+    const struct model_partition *movable; /* One that can move now, or NULL. */
 };
 
 static struct remainder find_remainder(const struct action_spec *spec, const struct model *m)
@@ -235,7 +234,6 @@ static struct remainder find_remainder(const struct action_spec *spec, const str
     struct remainder left = {0};
     FOR_EACH_PARTITION(p, m) {
         if (needs_move(spec, p) && predict(spec, m, p, counts).obstacle == NULL) {
-            left.movable_count++;
             left.movable = p;
         } else {
             left.blocked_count += needs_move(spec, p);

@@ -119,10 +119,9 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
     PLAN_DETAIL(plan, "effect", "%s", effects[request.operation]);
     plan->volatile_rows = true;
     /* Another state can hide a pause. */
-    plan->already_applied = request.operation > HEALING_CANCEL &&
-                            m->healing->state <= HEALING_PAUSED && is_in_effect(request, m);
-    if (plan->already_applied) {
-        text_add(plan->notice, "Nothing to do: this is already in effect.");
+    if (request.operation > HEALING_CANCEL && m->healing->state <= HEALING_PAUSED &&
+        is_in_effect(request, m)) {
+        PLAN_NOTHING_TO_DO(plan, "this is already in effect.");
     } else {
         intent_add_request(plan, request);
     }

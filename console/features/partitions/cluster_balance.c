@@ -82,12 +82,7 @@ static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
 {
     if (!rebalance_reuse(plan, m)) {
         text_add(plan->title, "Balance the brokers by bytes");
-        rebalance_plan(plan, m,
-                       (struct rebalance_goal){.kind = PLACEMENT_BYTES,
-                                               .broker = spec->broker,
-                                               .delegated = rebalance_delegated_plan(spec, m)},
-                       await_sizes(plan, m));
-        rebalance_delegate(plan, spec, m, HEALING_REBALANCE);
+        rebalance_plan_goal(plan, spec, m, HEALING_REBALANCE, await_sizes(plan, m));
     }
     return true;
 }

@@ -54,7 +54,7 @@ static void add_rows(struct action_plan *plan, const struct model *m,
             struct action_row *row = action_add_partition(plan, p);
             row->after = to;
             row->replicas = action_replicas_of(plan, p);
-            row->to_replicas = action_reordered(plan, p, to, MODEL_NO_BROKER);
+            row->to_replicas = action_reordered(plan, row->replicas, to, MODEL_NO_BROKER);
             row->data = arena_dup(&plan->arena, &t->cluster.partitions[i].rate, sizeof(int64_t));
             plan->change_count++;
         }

@@ -82,9 +82,10 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
                     "a partition that is written faster than this will never finish moving");
     }
     int throttled = 0;
-    bool read = throttle_add_brokers(plan, m, rate_of(spec));
-    for (int i = 0; read && i < m->topic_count; i++) {
-        const struct model_topic *t = &m->topics[i];
+    if (!throttle_add_brokers(plan, m, rate_of(spec))) {
+        return true;
+    }
+    FOR_EACH(t, m->topics, m->topic_count) {
         throttled += t->throttled;
         if (!off) {
             throttle_change_lists(
@@ -99,15 +100,12 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
             "the rate also applies to the replicas already listed as throttled in %d topic%s",
             throttled, text_plural(throttled));
     }
-    plan->possible = read && plan->change_count > 0;
-    plan->already_applied = read && plan->change_count == 0;
-    text_add(plan->notice, "%s",
-             plan->already_applied ? "Nothing to do: the throttles are already set as requested."
-                                   : "");
-    if (read) {
-        add_intents(plan, m, rate_of(spec));
-        throttle_warn_down_brokers(plan, m);
+    plan->possible = plan->change_count > 0;
+    if (!plan->possible) {
+        PLAN_NOTHING_TO_DO(plan, "the throttles are already set as requested.");
     }
+    add_intents(plan, m, rate_of(spec));
+    throttle_warn_down_brokers(plan, m);
     return true;
 }
 

@@ -237,7 +237,7 @@ static const char *choose_leader(struct action_plan *plan, const struct action_s
     row->after = chosen->broker;
     if (chosen != first && can_reorder) {
         row->replicas = row->to_replicas = action_replicas_of(plan, p);
-        row->interim = action_reordered(plan, p, chosen->broker, MODEL_NO_BROKER);
+        row->interim = action_reordered(plan, row->replicas, chosen->broker, MODEL_NO_BROKER);
     }
     return NULL;
 }

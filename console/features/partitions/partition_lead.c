@@ -55,8 +55,9 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
     validate(plan, spec, m, p);
     struct action_row *row = action_add_single_row(plan, p, spec->broker);
     row->replicas = action_replicas_of(plan, p);
-    row->to_replicas =
-        plan->possible ? action_reordered(plan, p, spec->broker, MODEL_NO_BROKER) : row->replicas;
+    row->to_replicas = plan->possible
+                           ? action_reordered(plan, row->replicas, spec->broker, MODEL_NO_BROKER)
+                           : row->replicas;
     action_leader_text(m, p, action_add_detail(plan, "from"));
     action_broker_text(m, spec->broker, action_add_detail(plan, "to"));
     char *order = action_add_detail(plan, "replicas");

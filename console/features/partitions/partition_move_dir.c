@@ -193,12 +193,12 @@ static bool plan_moves(struct action_plan *plan, const struct action_spec *spec,
     }
     plan->needs_verification = true;
     plan->volatile_rows = spec->entry != NULL;
-    plan->possible = p.obstacle == NULL && plan->change_count > 0;
-    plan->already_applied = p.obstacle == NULL && plan->change_count == 0;
     if (p.obstacle != NULL) {
         text_add(plan->notice, "Cannot move: %s.", p.obstacle);
-    } else if (plan->already_applied) {
-        text_add(plan->notice, "Nothing to do: no replica needs to move.");
+    } else if (plan->change_count == 0) {
+        PLAN_NOTHING_TO_DO(plan, "no replica needs to move.");
+    } else {
+        plan->possible = true;
     }
     return true;
 }

@@ -23,15 +23,7 @@ static struct action_brokers interim_for(struct action_plan *plan, struct action
     if (!action_brokers_contain(order, (int32_t)leader) || order.ids[0] == leader) {
         return (struct action_brokers){0};
     }
-    int32_t *ids = arena_array(&plan->arena, (size_t)order.count + 1, sizeof *ids);
-    int count = 0;
-    ids[count++] = (int32_t)leader;
-    for (int i = 0; i < order.count; i++) {
-        if (order.ids[i] != leader) {
-            ids[count++] = order.ids[i];
-        }
-    }
-    return (struct action_brokers){ids, count};
+    return action_reordered(plan, order, (int32_t)leader, MODEL_NO_BROKER);
 }
 
 /* Returns the leader that the partition of `row` should end up with. An undo restores the old
@@ -232,9 +224,8 @@ static void validate(struct action_plan *plan, int total)
                 total, plan->change_count, plan->row_count - plan->change_count,
                 plan->omission_count);
     plan->possible = plan->change_count > 0;
-    plan->already_applied = !plan->possible;
-    if (plan->already_applied) {
-        text_add(plan->notice, "Nothing to do: all partitions already match the plan.");
+    if (!plan->possible) {
+        PLAN_NOTHING_TO_DO(plan, "all partitions already match the plan.");
     } else if (reordered > 0) {
         text_add(plan->notice,
                  "%d partition%s will not be led by the preferred replica. Automatic leader "

@@ -21,8 +21,6 @@
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 
-#define REMOVAL_ADVICE "To remove the throttles, run: barnabas cluster throttle off"
-
 struct request {
     const char *file_argument; /* @FILE */
     const char *operation;     /* "verify", "cancel", broker ids, or NULL to execute the file. */
@@ -228,10 +226,9 @@ static bool plan_cancellation(struct action_plan *plan, const struct action_spec
     plan->volatile_rows = true; /* Reassignments finish all the time. */
     plan->irreversible = "the copied data is discarded; reassign again";
     plan->possible = plan->change_count > 0;
-    plan->already_applied = !plan->possible;
     if (!plan->possible) {
-        text_add(plan->notice,
-                 "Nothing to do: none of the partitions is being moved. " REMOVAL_ADVICE);
+        PLAN_NOTHING_TO_DO(plan, "none of the partitions is being moved. To remove the throttles, "
+                                 "run: barnabas cluster throttle off");
     } else if (may_remove_throttles(plan, spec, m, moving)) {
         plan->needs_verification = true;
         text_add(plan->notice, "Any throttles are removed afterwards.");

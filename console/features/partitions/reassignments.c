@@ -8,6 +8,7 @@
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
 #include "console/features/partitions/screens.h"
+#include "console/core/engine/replication_throttle.h"
 
 enum { METER_CELLS = 10 };
 
@@ -125,20 +126,15 @@ static void load(struct view *v)
 /* Appends the brokers' replication throttles: "; throttled to 20.0 MiB/s on broker 1, 2, 3". */
 static void add_throttles(const struct model *m, char out[TEXT_MAX])
 {
-    const char *before = NULL;
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_setting *rate =
-            model_broker_setting(m, m->brokers[i].id, "leader.replication.throttled.rate");
-        if (rate == NULL || !rate->set || rate->value == NULL) {
-            continue;
+    int64_t previous = MODEL_NONE;
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        int64_t rate = throttle_rate_of(m, b->id, THROTTLE_LEADER);
+        if (model_known(rate) && rate == previous) {
+            text_add(out, ", %d", (int)b->id);
+        } else if (model_known(rate)) {
+            text_add(out, "; throttled to %s/s on broker %d", TEXT_SIZE(rate), (int)b->id);
+            previous = rate;
         }
-        if (before == NULL || strcmp(before, rate->value) != 0) {
-            text_add(out, "; throttled to %s/s on broker",
-                     TEXT_SIZE(strtoll(rate->value, NULL, 10)));
-        }
-        text_add(out, "%s %d", before != NULL && strcmp(before, rate->value) == 0 ? "," : "",
-                 (int)m->brokers[i].id);
-        before = rate->value;
     }
 }
 

@@ -411,8 +411,9 @@ bool rebalance_is_delegated(const struct action_spec *spec, const struct model *
     return model_stores_intents(m) && !spec->copy.is_exact;
 }
 
-const struct controller_plan *rebalance_delegated_plan(const struct action_spec *spec,
-                                                       const struct model *m)
+/* Returns what the controller has answered, or NULL if the spec is not delegated. */
+static const struct controller_plan *find_delegated_plan(const struct action_spec *spec,
+                                                         const struct model *m)
 {
     static const struct controller_plan unasked;
     return !rebalance_is_delegated(spec, m) ? NULL : spec->query != NULL ? spec->data : &unasked;
@@ -429,8 +430,9 @@ static void attach(struct action_plan *plan, const struct model_goal *g)
                 healing_goal_name(g->trigger, g->broker).text);
 }
 
-void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, enum healing_trigger trigger)
+/* Turns the plan into an intent if the controller is to run it. */
+static void delegate(struct action_plan *plan, const struct action_spec *spec,
+                     const struct model *m, enum healing_trigger trigger)
 {
     const struct model_goal *g = model_find_goal(m, trigger, spec->broker);
     bool is_drained = model_find_goal(m, HEALING_DRAIN, spec->broker) != NULL;
@@ -456,7 +458,7 @@ void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec
         attach(plan, g);
         start.rate = start.rate > 0 ? start.rate : intent_own_rate(m, g);
     } else if (plan->possible || (plan->already_applied && changes_cordon)) {
-        controller_plan_describe(plan, rebalance_delegated_plan(spec, m));
+        controller_plan_describe(plan, find_delegated_plan(spec, m));
     } else {
         return;
     }
@@ -471,6 +473,19 @@ void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec
     if (m->healing->state != HEALING_ACTIVE) {
         PLAN_NOTE(plan, "Moves may have to wait: %s.", TEXT_SAFE(m->healing->state_reason));
     }
+}
+
+void rebalance_plan_goal(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, enum healing_trigger trigger, bool refused)
+{
+    static const enum placement_kind kinds[HEALING_TRIGGER_COUNT] = {
+        [HEALING_DRAIN] = PLACEMENT_VACATE,
+        [HEALING_FILL] = PLACEMENT_FILL,
+        [HEALING_REBALANCE] = PLACEMENT_BYTES};
+    struct rebalance_goal goal = {kinds[trigger], spec->broker,
+                                  .delegated = find_delegated_plan(spec, m)};
+    rebalance_plan(plan, m, goal, refused);
+    delegate(plan, spec, m, trigger);
 }
 
 void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])

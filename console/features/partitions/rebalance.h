@@ -16,7 +16,7 @@ struct rebalance_goal {
     const int *factors;
     const bool *topics; /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
     struct action_brokers brokers;           /* Their destinations. */
-    const struct controller_plan *delegated; /* See rebalance_delegated_plan(). */
+    const struct controller_plan *delegated; /* NULL unless the controller is to run the moves. */
 };
 
 /* Copies plan->previewed, which may be NULL, to `plan` and returns true if all its reassignments
@@ -28,12 +28,10 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
                     bool refused);
 /* Returns true if the controller is to choose and run the moves of `spec`. */
 bool rebalance_is_delegated(const struct action_spec *spec, const struct model *m);
-/* Returns what the controller has answered about such a spec. Returns NULL for any other spec. */
-const struct controller_plan *rebalance_delegated_plan(const struct action_spec *spec,
-                                                       const struct model *m);
-/* Follows rebalance_plan(). Turns the plan into an intent if the controller is to run it. */
-void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, enum healing_trigger trigger);
+/* Like rebalance_plan(), for HEALING_DRAIN, HEALING_FILL or HEALING_REBALANCE. The plan is an
+ * intent if the controller is to run it. */
+void rebalance_plan_goal(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, enum healing_trigger trigger, bool refused);
 /* Lists the moves of from->preview, for a request that only hands them to the controller. */
 void rebalance_forecast(struct action_plan *plan, const struct model *m,
                         const struct controller_plan *from);

@@ -218,19 +218,17 @@ static bool has_reports(const struct model *m, const struct model_partition *p, 
 static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, struct err_text *text)
 {
-    char safe[TEXT_MAX];
-    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
+    const struct model_partition *p = action_find_partition(spec, m, text);
     const char *error = m->parts[MODEL_LOG_DIRS].error;
-    text_add(plan->title, "Skip damaged records of %s-%d", text_sanitize(spec->topic, safe),
+    text_add(plan->title, "Skip damaged records of %s-%d", TEXT_SAFE(spec->topic),
              (int)spec->partition);
     if (p == NULL) {
-        return ERR_FAIL(text, false, "partition %.249s-%d does not exist", safe,
-                        (int)spec->partition);
+        return false;
     }
     bool is_reported = ARRAY_ANY(replica, p->replicas, p->replica_count,
                                  damage_is_reported_by(model_find_broker(m, replica->broker)));
     if (error != NULL && !(is_reported && has_reports(m, p, 1))) {
-        text_add(plan->notice, "Cannot read the log directories: %s.", text_sanitize(error, safe));
+        text_add(plan->notice, "Cannot read the log directories: %s.", TEXT_SAFE(error));
     } else if (!has_reports(m, p, 1)) {
         PLAN_WAIT(plan, "Waiting for the replicas to report their damaged ranges.");
     } else if (!is_reported) {
