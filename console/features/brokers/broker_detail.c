@@ -1,9 +1,9 @@
-#include "console/features/brokers/broker_detail.h"
-
+/* The details of one broker, for the pane below the brokers view. */
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/term/panel.h"
 #include "console/core/views/pane.h"
+#include "console/features/brokers/screens.h"
 
 enum { LABEL_CELLS = 10, VALUE_CELLS = 12, STATISTICS_LINES = 4, KAFKA_LINES = 2 };
 

@@ -9,7 +9,6 @@
 #include "console/core/text/summary_fields.h"
 #include "console/core/views/object_summary.h"
 #include "console/core/views/view.h"
-#include "console/features/brokers/broker_detail.h"
 #include "console/features/brokers/screens.h"
 
 static void address_value(const struct row *row, struct cell *c)

@@ -8,7 +8,6 @@
 #include "console/core/term/panel.h"
 #include "console/core/text/meter.h"
 #include "console/core/views/view.h"
-#include "console/features/partitions/pair_fields.h"
 #include "console/features/partitions/screens.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* The fields of the leader map. See rows.h for the notation. */
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/leader_map.h"
-#include "console/features/partitions/pair_fields.h"
+#include "console/features/partitions/screens.h"
 
 /* clang-format off */
 #define OWNER struct pair_totals

@@ -8,6 +8,7 @@ struct command_call;
 extern const struct view_ops view_partitions, view_reassignments, view_damage, view_partition,
     view_leaders;
 extern const struct object_kind object_damage, object_broker_pair;
+extern struct field_table pair_fields; /* Of a pair of brokers in the leader map. */
 
 void leader_picker_open(struct ui *ui, const struct object *o);
 

@@ -7,8 +7,6 @@
 #include "console/features/provision/commands.h"
 #include "console/features/restart/restart.h"
 
-enum { DEFAULT_NODE_TIMEOUT_MS = 600000 };
-
 static int64_t node_timeout_ms(const struct options *o)
 {
     return init_options_of(o)->timeout_ms != 0 ? init_options_of(o)->timeout_ms

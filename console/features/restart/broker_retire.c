@@ -21,10 +21,12 @@
 #include "console/features/restart/restart_command.h"
 #include "console/features/topics/topics.h"
 
-enum { DEFAULT_NODE_TIMEOUT_MS = 600000, ELECTION_MS = 30000, REPORT_INTERVAL_MS = 30000 };
+enum { ELECTION_MS = 30000, REPORT_INTERVAL_MS = 30000 };
 
 struct retirement {
     const struct options *options;
+    const struct restart_options *given;
+    struct restart_plan plan; /* It has no nodes, only `allows_outage`. */
     struct arena arena;
     struct restart_node node;
     const char *id;
@@ -112,8 +114,7 @@ static bool can_remove_voter(struct retirement *r, const struct model *m)
                  "without node %s, only %d of the %d voters would run, which is no "
                  "majority; start the others, or add a controller first",
                  r->id, others, all);
-    } else if (model_voter_is_one_of_three(m, r->node.id) &&
-               !restart_options_of(r->options)->allows_two_voters) {
+    } else if (model_voter_is_one_of_three(m, r->node.id) && !r->given->allows_two_voters) {
         text_add(r->message, "without node %s, " VOTERS_TWO_REFUSAL, r->id);
     }
     return r->message[0] == '\0';
@@ -139,10 +140,8 @@ static bool strands_held_topics(struct retirement *r)
 /* A node that has stopped needs no mark, but an earlier run may have left one. */
 static bool acquire_mark(struct retirement *r, const struct model *m)
 {
-    const struct restart_plan plan = {.allows_outage =
-                                          restart_options_of(r->options)->allows_outage};
     const struct planned_outage *mark = planned_outage_find(m, r->node.id);
-    struct outage_conflict conflict = restart_find_conflict(&plan, &r->node, m);
+    struct outage_conflict conflict = restart_find_conflict(&r->plan, &r->node, m);
     bool is_needed = is_running(m, r->node.id) && (r->node.is_broker || r->is_voter);
     if (is_needed && conflict.exists) {
         outage_conflict_explain(m, conflict, r->message);
@@ -163,8 +162,6 @@ static bool acquire_mark(struct retirement *r, const struct model *m)
 static bool can_stop(struct retirement *r, const struct model *m)
 {
     const struct model_broker *broker = model_find_broker(m, r->node.id);
-    const struct restart_plan plan = {.allows_outage =
-                                          restart_options_of(r->options)->allows_outage};
     r->is_running = is_running(m, r->node.id);
     if (broker != NULL && broker->replicas > 0) {
         text_add(r->message, "broker %s still has %" PRId64 " replica%s", r->id, broker->replicas,
@@ -173,7 +170,7 @@ static bool can_stop(struct retirement *r, const struct model *m)
     }
     return can_remove_voter(r, m) &&
            !(r->is_running && (r->node.is_broker || r->is_voter) &&
-             restart_must_wait(&plan, &r->node, m, r->message)) &&
+             restart_must_wait(&r->plan, &r->node, m, r->message)) &&
            acquire_mark(r, m);
 }
 
@@ -185,7 +182,7 @@ static bool has_stopped(struct retirement *r, const struct model *m)
 
 static bool run_stop_command(struct retirement *r)
 {
-    const char *command = restart_options_of(r->options)->command;
+    const char *command = r->given->command;
     struct err_text text;
     char shown[TEXT_MAX] = "";
     restart_command_text(command, &r->node, shown);
@@ -203,8 +200,7 @@ static bool stop_node(struct retirement *r)
 {
     const struct options *o = r->options;
     FILE *out = action_steps_output(o);
-    int64_t timeout_ms = restart_options_of(o)->timeout_ms != 0 ? restart_options_of(o)->timeout_ms
-                                                                : DEFAULT_NODE_TIMEOUT_MS;
+    int64_t timeout_ms = r->given->timeout_ms != 0 ? r->given->timeout_ms : DEFAULT_NODE_TIMEOUT_MS;
     if (!await(r, timeout_ms, acquire_mark) || !await(r, ELECTION_MS, can_stop)) {
         (void)outage_hold_release(r->hold, r->message);
         return false;
@@ -212,7 +208,7 @@ static bool stop_node(struct retirement *r)
     if (!r->is_running) {
         return true;
     }
-    if (restart_options_of(o)->command == NULL) {
+    if (r->given->command == NULL) {
         fprintf(out, "Stop node %s now. On %s, run: sudo systemctl disable --now barnabasd\n",
                 r->id, TEXT_SAFE(text_or(r->node.host, "its host")));
         fflush(out);
@@ -224,8 +220,7 @@ static bool stop_node(struct retirement *r)
 
 static int remove_node(const struct retirement *r)
 {
-    struct voter_change removal = {.allows_two_voters =
-                                       restart_options_of(r->options)->allows_two_voters};
+    struct voter_change removal = {.allows_two_voters = r->given->allows_two_voters};
     struct action_step steps[] = {
         {r->is_voter ? &action_remove_voter : NULL, {r->id}, &removal, .retry_ms = ELECTION_MS},
         /* A cluster that is too old for this request matters only if the node was a controller. */
@@ -297,8 +292,7 @@ static int retire(struct retirement *r)
         return RUN_ACTION_FAILED;
     }
     print_steps(r);
-    if ((r->is_running &&
-         restart_command_rejects(restart_options_of(o)->command, &r->node, r->message)) ||
+    if ((r->is_running && restart_command_rejects(r->given->command, &r->node, r->message)) ||
         !await(r, o->timeout_ms, can_remove_voter) || strands_held_topics(r)) {
         return RUN_ACTION_FAILED;
     }
@@ -334,14 +328,16 @@ static int retire(struct retirement *r)
 
 int broker_retire_run(const struct options *o)
 {
-    struct retirement r = {.options = o, .node.id = restart_options_of(o)->node};
+    const struct restart_options *given = o->own;
+    struct retirement r = {o, given, .plan.allows_outage = given->allows_outage,
+                           .node.id = given->node};
     r.id = arena_printf(&r.arena, "%d", (int)r.node.id);
-    r.hold = outage_hold_new(
-        &o->target, o->timeout_ms,
-        (struct outage_wish){.node = r.node.id,
-                             .run_id = outage_hold_new_run_id(&r.arena, "retire"),
-                             .is_retirement = true,
-                             .allows_outage = restart_options_of(o)->allows_outage});
+    r.hold =
+        outage_hold_new(&o->target, o->timeout_ms,
+                        (struct outage_wish){.node = r.node.id,
+                                             .run_id = outage_hold_new_run_id(&r.arena, "retire"),
+                                             .is_retirement = true,
+                                             .allows_outage = given->allows_outage});
     int status = retire(&r);
     outage_hold_free(r.hold);
     arena_free(&r.arena);

@@ -20,12 +20,11 @@
 #include "console/core/prediction/outage.h"
 #include "console/features/restart/abandoned_outage.h"
 #include "console/features/restart/commands.h"
-#include "console/features/restart/end_outage.h"
 #include "console/features/restart/restart_command.h"
 #include "console/features/restart/restart_entry.h"
 #include "console/features/restart/restart_leaders.h"
 
-enum { DEFAULT_NODE_TIMEOUT_MS = 600000, MAX_OBSTACLES = 10 };
+enum { MAX_OBSTACLES = 10 };
 
 enum err cluster_restart_prepare(struct options *o, struct err_text *text)
 {

@@ -4,6 +4,8 @@
 #include "console/core/app/options.h"
 #include "console/features/restart/restart_command.h"
 
+enum { DEFAULT_NODE_TIMEOUT_MS = 600000 };
+
 /* Strings are NULL unless given. */
 struct restart_options {
     int32_t node; /* The argument of a command for one node. */
@@ -50,6 +52,9 @@ int cluster_restart_run(const struct options *o);
 /* `cluster continue-restart` and `cluster end-outage`, for the run of a console that has died. */
 int cluster_restart_continue(const struct options *o);
 int cluster_restart_end_outage(const struct options *o);
+/* Ends the run of `mark`, an abandoned mark of `m`, without running a command. */
+int end_outage_run(const struct options *o, const struct model *m,
+                   const struct planned_outage *mark);
 /* Runs `change continue`: continues a rolling restart, and passes any other change to run_action().
  */
 int cluster_restart_resume(const struct options *o);

@@ -1,12 +1,11 @@
 /* `cluster end-outage` without a node to start: removes the mark of a run whose console has died,
  * and gives the broker its leaders back if that run has moved them away. */
-#include "console/features/restart/end_outage.h"
-
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/features/brokers/brokers.h"
 #include "console/features/restart/abandoned_outage.h"
+#include "console/features/restart/commands.h"
 
 static bool remove_mark(const struct options *o, const struct model *m,
                         const struct planned_outage *mark, char why[TEXT_MAX])
