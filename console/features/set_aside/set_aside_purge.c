@@ -23,11 +23,22 @@ struct purged_item {
     int32_t offline_dirs; /* The broker's, when the plan was made. */
 };
 
+struct purge {
+    struct word_list words;
+    struct set_aside_filter filter;
+};
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct purge, words)},
+    {.name = nullptr},
+};
+
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    struct set_aside_filter *f = spec->data;
-    bool is_valid = set_aside_filter_parse(f, spec->args, spec->arg_count, &spec->arena, text);
-    spec->broker = f->broker;
+    struct purge *p = spec->data;
+    bool is_valid =
+        set_aside_filter_parse(&p->filter, p->words.items, p->words.count, &spec->arena, text);
+    spec->broker = p->filter.broker;
     return is_valid ? ERR_NONE : ERR_INVALID;
 }
 
@@ -83,7 +94,7 @@ static void add_row(struct action_plan *plan, const struct set_aside_report *r,
 static void add_rows(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m)
 {
-    const struct set_aside_filter *f = spec->data;
+    const struct set_aside_filter *f = &((const struct purge *)spec->data)->filter;
     action_resource_begin(
         plan, ARRAY_SUM(int, b, m->brokers, m->broker_count, set_aside_report_of(b)->item_count));
     FOR_EACH(b, m->brokers, m->broker_count) {
@@ -111,7 +122,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, struct err_text *text)
 {
-    const struct set_aside_filter *f = spec->data;
+    const struct set_aside_filter *f = &((const struct purge *)spec->data)->filter;
     text_add(plan->title, "Purge set-aside data");
     if (m->loading || !is_fresh(spec, m, spec->now_ms, TEXT_BUFFER)) {
         PLAN_WAIT(plan, "Waiting for the brokers to list their items.");
@@ -207,7 +218,7 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
 
 const struct action_ops action_set_aside_purge = {
     .name = "set-aside-purge",
-    .data_size = sizeof(struct set_aside_filter),
+    .parameters = parameters,
     .parse = parse,
     .reads.needs = {.parts = 1u << MODEL_SET_ASIDE},
     .reads.is_fresh = is_fresh,
