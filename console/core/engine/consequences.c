@@ -626,10 +626,9 @@ static void review_effects(struct action_plan *plan, const struct action *a, con
 
 static void describe_undo(struct action_plan *plan, const struct action_ops *ops)
 {
-    const char *reason =
-        text_or(plan->irreversible, ops->replay.undo == NULL ? ops->replay.irreversible : NULL);
     char *line = consequences_add_line(plan, "undo");
-    if (reason != NULL || ops->replay.undo == NULL) {
+    if (plan->irreversible != NULL || ops->replay.undo == NULL) {
+        const char *reason = text_or(plan->irreversible, ops->replay.irreversible);
         text_add(line, "cannot be undone: %s", text_or(reason, "no earlier state is kept"));
     } else {
         text_add(line, "possible%s%s", plan->undo_limit != NULL ? " " : "",

@@ -278,10 +278,9 @@ static void send_rows(struct admin_request *r, const struct action_row *rows, in
                         broker ? CONFIG_RESOURCE_BROKER : CONFIG_RESOURCE_TOPIC, resources, count);
 }
 
-void throttle_send(struct admin_request *r, const struct action *a)
+void throttle_send(struct admin_request *r, UNUSED const struct action *a)
 {
     int i = 0;
-    (void)a;
     for (; i < r->plan->row_count && throttle_row_is_broker(&r->plan->rows[i]); i++) {
         send_rows(r, &r->plan->rows[i], 1);
     }

@@ -28,11 +28,6 @@ struct provision_options {
     bool reuses_password;
 };
 
-static inline const struct provision_options *provision_options_of(const struct options *o)
-{
-    return o->own;
-}
-
 /* `cluster init`: prepares the files of a cluster. Only a rotation connects to it. */
 enum err cluster_init_prepare(struct options *o, struct err_text *text);
 /* Returns the exit status: 0, 1 if a file could not be read or written, or 2 for a wrong request.

@@ -46,6 +46,7 @@ enum {
 
 struct provision {
     const struct options *options;
+    const struct provision_options *given;
     struct arena arena;
     struct err_text message; /* the result, or why the command ends */
     struct client_login login;
@@ -174,8 +175,7 @@ static enum err read_connection(struct provision *p)
             "the console does not log in with SASL, so it does not know where an "
             "application can: connect to the SASL listener, or use `barnabas user create`");
     }
-    if (provision_options_of(p->options)->wants_new_password &&
-        strcmp(p->login.user, LAYOUT_ADMIN_USER) == 0) {
+    if (p->given->wants_new_password && strcmp(p->login.user, LAYOUT_ADMIN_USER) == 0) {
         return ERR_FAIL(
             &p->message, ERR_INVALID,
             "%s is an administrator, and --new-password would leave its other files outdated: see "
@@ -243,7 +243,7 @@ static enum err check_owners(struct provision *p)
 static enum err locate_files(struct provision *p)
 {
     char resolved[PATH_MAX];
-    const char *dir = text_or(provision_options_of(p->options)->out_dir, ".");
+    const char *dir = text_or(p->given->out_dir, ".");
     if (realpath(dir, resolved) == NULL) {
         return ERR_FAIL(&p->message, ERR_INVALID, "--out %.300s: %s; create the directory first",
                         dir, strerror(errno));
@@ -277,14 +277,12 @@ static enum err locate_files(struct provision *p)
 
 static enum err choose_password(struct provision *p)
 {
-    const struct options *o = p->options;
-    if (provision_options_of(o)->reuses_password &&
-        (provision_options_of(o)->wants_new_password || !p->has_file)) {
+    if (p->given->reuses_password && (p->given->wants_new_password || !p->has_file)) {
         return ERR_FAIL(&p->message, ERR_INVALID,
                         "--reuse-password needs the file %.300s, and excludes --new-password",
                         p->java_path);
     }
-    p->login.password = p->has_file && !provision_options_of(o)->wants_new_password
+    p->login.password = p->has_file && !p->given->wants_new_password
                             ? p->file_password
                             : random_text_password(&p->arena);
     return ERR_NONE;
@@ -292,7 +290,7 @@ static enum err choose_password(struct provision *p)
 
 static bool sets_password(const struct provision *p)
 {
-    return !p->has_user || provision_options_of(p->options)->wants_new_password;
+    return !p->has_user || p->given->wants_new_password;
 }
 
 static int read_cluster(struct provision *p)
@@ -325,8 +323,8 @@ static int read_cluster(struct provision *p)
                 "nothing was changed: the user %s exists, but %.200s does not. Give --out "
                 "the directory with that file, use `barnabas acl create`, or add --new-password",
                 p->login.user, p->java_path);
-    } else if (!p->has_user && p->has_file && !provision_options_of(o)->wants_new_password &&
-               !provision_options_of(o)->reuses_password) {
+    } else if (!p->has_user && p->has_file && !p->given->wants_new_password &&
+               !p->given->reuses_password) {
         err_set(&p->message,
                 "nothing was changed: the user %s does not exist, but %.200s has a password for "
                 "it. Add --new-password, or --reuse-password if that one has not leaked",
@@ -353,7 +351,7 @@ static enum err write_file(struct provision *p, const char *path, const char *he
     LOCAL_BYTES(contents);
     if (!p->has_file || access(path, F_OK) != 0) {
         bytes_printf(&contents, "%s%s", heading, generated);
-    } else if (provision_options_of(p->options)->wants_new_password && format != format_ca) {
+    } else if (p->given->wants_new_password && format != format_ca) {
         struct client_login before = p->login;
         before.password = p->file_password;
         char *current = NULL;
@@ -479,7 +477,7 @@ static int run_steps(struct provision *p)
     err_set(&p->message,
             "the password in the files of %s may not be set; correct the cause above, and repeat "
             "the command with --%s-password",
-            p->login.user, provision_options_of(o)->reuses_password ? "reuse" : "new");
+            p->login.user, p->given->reuses_password ? "reuse" : "new");
     return sets_password(p) ? action_steps_run(o, &step) : RUN_ACTION_DONE;
 }
 
@@ -513,7 +511,7 @@ static int provision(struct provision *p)
                  p->java_path);
         return RUN_ACTION_FAILED;
     }
-    if (provision_options_of(o)->wants_new_password) {
+    if (p->given->wants_new_password) {
         fprintf(
             action_steps_output(o),
             "Open connections and delegation tokens outlast the old password. After a leak, see "
@@ -528,7 +526,7 @@ static int provision(struct provision *p)
 
 int user_provision_run(const struct options *o)
 {
-    struct provision p = {.options = o};
+    struct provision p = {.options = o, .given = o->own};
     int status = provision(&p);
     arena_free(&p.arena);
     return action_steps_finish(o, status, p.message.text);

@@ -279,7 +279,8 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
     }
 }
 
-/* The command that has listeners as its second argument adds a voter. */
+/* The command that has listeners as its second argument adds a voter. Even with --standard-apis,
+ * the marks of planned outages must be read where they are kept, which is MODEL_HEALING. */
 #define VOTER_CHANGE                                                                               \
     .name = "quorum-voter", .arguments = {quorum_voters_set_node},                                 \
     .reads.needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS | 1u << MODEL_HEALING,      \
@@ -291,8 +292,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
     .outcome.api = "AddRaftVoter and RemoveRaftVoter",                                             \
     .outcome.unknown =                                                                             \
         "The change may still take effect. Check `barnabas quorum describe`, and that the "        \
-        "leader can "                                                                              \
-        "reach a new voter's listener.",                                                           \
+        "leader can reach a new voter's listener.",                                                \
     .replay.undo = undo
 
 const struct action_ops action_add_voter = {VOTER_CHANGE, .parameters = addition_parameters};
