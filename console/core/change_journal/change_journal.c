@@ -306,8 +306,7 @@ static json_t *changes_of(const struct action *a, const bool *failed)
         }
         return list;
     }
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         if (action_row_needs(&a->plan, row, a->batch.phase)) {
             json_t *o = change_of(a, row);
             if (failed != NULL) {

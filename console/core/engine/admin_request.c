@@ -55,8 +55,7 @@ void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_e
 
 void admin_request_add_result(struct admin_request *r, struct admin_entry entry)
 {
-    FOR_EACH_BATCH_ROW(row, r->plan, r->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, r->plan, r->batch) {
         if (row->partition == entry.partition && str_equal(row->topic, entry.name) &&
             action_row_needs(r->plan, row, r->batch.phase)) {
             admin_request_add_row_result(r, (int)(row - r->plan->rows),

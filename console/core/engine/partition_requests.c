@@ -26,8 +26,7 @@ void admin_request_send_partitions(struct admin_request *r)
 {
     ASSERT(r->partition_count > 0 && r->batch.to <= r->plan->row_count);
     struct admin_partitions partitions = {0};
-    FOR_EACH_BATCH_ROW(row, r->plan, r->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, r->plan, r->batch) {
         struct action_brokers target = action_row_assignment(row, r->batch.phase);
         /* If cancel_first is set, this request only cancels the ongoing reassignment. Otherwise
          * Apache Kafka would make the new one wait for the replicas that the old one added. */

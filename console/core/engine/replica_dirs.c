@@ -100,8 +100,7 @@ void replica_dirs_send(struct admin_request *r)
     struct destination *destinations = NULL;
     int count = 0;
     r->partition_count = 0; /* Each replica has a result of its own. */
-    FOR_EACH_BATCH_ROW(row, r->plan, r->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, r->plan, r->batch) {
         FOR_EACH(move, row->dirs, row->dir_count) {
             if (move->to == NULL || row->skip_reason != NULL) {
                 continue;

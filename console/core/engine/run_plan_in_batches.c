@@ -22,8 +22,7 @@ bool action_has_more(const struct action *a)
 
 static bool batch_needs(const struct action *a, int phase)
 {
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         if (action_row_needs(&a->plan, row, (enum action_phase)phase)) {
             return true;
         }
@@ -121,8 +120,7 @@ bool batch_is_last_request(const struct action *a)
 
 void batch_mark_rows(struct action *a, enum action_row_state state)
 {
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
             row->state = state;
         }
@@ -131,8 +129,7 @@ void batch_mark_rows(struct action *a, enum action_row_state state)
 
 void batch_apply_results(struct action *a, const bool *failed)
 {
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         if (!action_row_needs(&a->plan, row, a->batch.phase)) {
             continue;
         }
@@ -188,8 +185,7 @@ static bool is_reassigned(const struct action_row *row, const struct model_parti
 static void track_copies(struct action *a, const struct model *m)
 {
     a->moves.moving = 0;
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         const struct model_partition *p = partition_of(row, m);
         if (row->partition < 0 || (!a->plan.copies_data && !row->sets_dirs)) {
             continue;
@@ -211,8 +207,7 @@ static void track_copies(struct action *a, const struct model *m)
  * the last request. */
 static bool is_applied(const struct action *a, const struct model *m)
 {
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         const struct model_partition *p = partition_of(row, m);
         if (row->partition < 0 || !action_row_needs(&a->plan, row, a->batch.phase) ||
             (a->plan.copies_data && row->state == ACTION_ROW_DONE)) {
@@ -238,8 +233,7 @@ static bool is_applied(const struct action *a, const struct model *m)
  * copying. */
 static void mark_from_snapshot(struct action *a, const struct model *m)
 {
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         const struct model_partition *p = partition_of(row, m);
         bool copying = (a->plan.copies_data && p != NULL && model_is_reassigning(p)) ||
                        replica_dirs_copying(row, m);
@@ -304,8 +298,7 @@ static bool matches_preview(const struct action_plan *plan, const struct action_
  * in a way that invalidates the previewed plan, or NULL. */
 static struct action_row *find_changed_row(const struct action *a, const struct model *m)
 {
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         if (row->partition >= 0 && action_row_changes(&a->plan, row) &&
             !matches_preview(&a->plan, row, m)) {
             return row;
@@ -415,8 +408,7 @@ static enum batch_step check_health(struct action *a, const struct model *m, boo
 static bool collect_cancellations(const struct action *a, const struct model *m)
 {
     bool any = false;
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         const struct model_partition *p = partition_of(row, m);
         if (row->cancel_first && p != NULL && !model_is_reassigning(p)) {
             row->cancel_first = false;
@@ -430,8 +422,7 @@ static bool collect_cancellations(const struct action *a, const struct model *m)
  * action was cancelling. Returns that partition's row, or NULL. */
 static struct action_row *find_conflicting_row(const struct action *a, const struct model *m)
 {
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         const struct model_partition *p = partition_of(row, m);
         if (row->cancel_first && action_row_needs(&a->plan, row, a->batch.phase) && p != NULL &&
             model_is_reassigning(p) && !action_has_target_replicas(p, row->replicas)) {
@@ -455,8 +446,7 @@ static enum batch_step stop_at(struct action *a, struct action_row *row, char wh
 static bool revert_blocked_rows(struct action *a, const struct model *m)
 {
     bool any = false;
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         const struct model_partition *p = partition_of(row, m);
         struct action_brokers target = action_row_assignment(row, a->batch.phase);
         if (p != NULL && model_is_reassigning(p) && action_has_target_replicas(p, target) &&

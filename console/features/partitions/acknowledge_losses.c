@@ -126,8 +126,7 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 
 static void send_requests(struct admin_request *r, UNUSED const struct action *a)
 {
-    FOR_EACH_BATCH_ROW(row, r->plan, r->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, r->plan, r->batch) {
         const struct report *report = row->data;
         admin_acknowledge_losses(admin_request_admin(r, NULL), report->broker,
                                  report->acknowledgement);

@@ -451,8 +451,7 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 static enum batch_step advance(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     /* The controller has the last word, so the rows take the leaders that it has elected. */
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         if (row->skip_reason == NULL && a->batch.phase == ACTION_PHASE_LEADERS && p != NULL &&
             p->leader != MODEL_NO_BROKER) {
@@ -461,8 +460,7 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
     }
     enum batch_step step = batch_advance(a, m, why);
     bool will_elect = step == BATCH_STEP_SEND && a->batch.phase != ACTION_PHASE_ORDER;
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         if (will_elect && row->skip_reason == NULL &&
             !model_broker_is_alive(m, (int32_t)row->after)) {
             text_add(why, "broker %d went down after the preview", (int)row->after);

@@ -164,8 +164,7 @@ static void send_purge(struct admin_request *r, UNUSED const struct action *a)
 {
     const struct purged_item *first = r->plan->rows[r->batch.from].data;
     struct purge_set_aside_request body = {.only_reclaimable = r->plan->confirm_name[0] == '\0'};
-    FOR_EACH_BATCH_ROW(row, r->plan, r->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, r->plan, r->batch) {
         const struct purged_item *item = row->data;
         ASSERT(item->broker == first->broker);
         *PUSH_ITEM(&r->arena, body.items) = item->named;
@@ -185,8 +184,7 @@ static bool is_erased(const struct model *m, const struct purged_item *purged)
 static enum batch_step await_erasure(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     const struct purged_item *waiting = NULL;
-    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch)
-    {
+    FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
         if (row->state != ACTION_ROW_DONE && is_erased(m, row->data)) {
             row->state = ACTION_ROW_DONE;
             a->progress_ms = m->taken_ms;
