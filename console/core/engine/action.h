@@ -86,8 +86,6 @@ struct action_spec {
     const struct action_ops *ops;
     struct arena arena;      /* Owns `data`, `marks` and whatever they point to. */
     void *data;              /* The kind's own parameters. */
-    const char *const *args; /* The unread arguments; valid only while action_ops.parse runs. */
-    int arg_count;
     /* The target. Unused names are empty, `partition` is -1 and `broker` is MODEL_NO_BROKER. */
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition;

@@ -118,9 +118,8 @@ struct action_ops {
     /* These three read the command, in this order. Each may be NULL. The command's synopsis has
      * checked the number of arguments. Each of `arguments` reads one, if it is given.
      * `parameters` store the next ones, and the kind's own options, in spec->data. parse() checks
-     * that they go together, and reads any others from spec->args; it must copy those to
-     * spec->arena. On failure, the functions set `text` and return ERR_INVALID for a usage error,
-     * or another error. */
+     * that they go together. On failure, the functions set `text` and return ERR_INVALID for a
+     * usage error, or another error. */
     enum err (*arguments[3])(struct action_spec *spec, const char *word, struct err_text *text);
     const struct parameter *parameters;
     enum err (*parse)(struct action_spec *spec, struct err_text *text);

@@ -37,19 +37,20 @@ void action_spec_free(struct action_spec *spec)
     memset(spec, 0, sizeof *spec);
 }
 
-static enum err read_arguments(struct action_spec *spec, const void *options, struct err_text *text)
+static enum err read_arguments(struct action_spec *spec, struct action_arguments given,
+                               struct err_text *text)
 {
     const struct action_ops *ops = spec->ops;
     FOR_EACH(set, ops->arguments, ARRAY_LENGTH(ops->arguments)) {
-        if (*set != NULL && spec->arg_count > 0) {
-            spec->arg_count--;
-            RETURN_IF_ERROR((*set)(spec, *spec->args++, text));
+        if (*set != NULL && given.count > 0) {
+            given.count--;
+            RETURN_IF_ERROR((*set)(spec, *given.words++, text));
         }
     }
-    RETURN_IF_ERROR(parameter_store_arguments(ops->parameters, &spec->args, &spec->arg_count,
+    RETURN_IF_ERROR(parameter_store_arguments(ops->parameters, &given.words, &given.count,
                                               spec->data, &spec->arena, text));
-    if (options != NULL) {
-        parameter_copy_options(ops->parameters, options, spec->data, &spec->arena);
+    if (given.options != NULL) {
+        parameter_copy_options(ops->parameters, given.options, spec->data, &spec->arena);
     }
     return ops->parse == NULL ? ERR_NONE : ops->parse(spec, text);
 }
@@ -61,9 +62,7 @@ enum err action_parse_command(struct action_spec *spec, const struct action_ops 
     action_spec_init(spec, ops);
     spec->now_ms = now_ms;
     spec->journal = journal;
-    spec->args = arguments->words;
-    spec->arg_count = arguments->count;
-    enum err e = read_arguments(spec, arguments->options, text);
+    enum err e = read_arguments(spec, *arguments, text);
     spec->copy = arguments->copy;
     if (e != ERR_NONE) {
         action_spec_free(spec);

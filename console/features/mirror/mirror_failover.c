@@ -24,10 +24,14 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/features/mirror/kinds.h"
 
-/* Names and patterns. */
 struct selection {
-    const char **items;
-    int count;
+    struct word_list arguments;
+    struct word_list words; /* Names and patterns. */
+};
+
+static const struct parameter parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct selection, arguments)},
+    {.name = nullptr},
 };
 
 /* The numbers of a partition. Each may be MODEL_UNKNOWN. */
@@ -91,6 +95,11 @@ static struct row_ends *ends_of(const struct action_row *row)
     return *(struct row_ends *const *)row->data;
 }
 
+static const struct word_list *words_of(const struct action_spec *spec)
+{
+    return &((const struct selection *)spec->data)->words;
+}
+
 static bool is_pattern(const char *word)
 {
     return strpbrk(word, "*?[") != NULL;
@@ -99,8 +108,9 @@ static bool is_pattern(const char *word)
 /* A command has few words, so each may list several topics. No topic's name has a comma. */
 static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    struct selection *words = spec->data;
-    FOR_EACH(arg, spec->args, spec->arg_count) {
+    struct selection *selection = spec->data;
+    struct word_list *words = &selection->words;
+    FOR_EACH_ITEM(arg, selection->arguments) {
         for (char *rest = arena_strdup(&spec->arena, *arg); rest != NULL;) {
             const char *word = strsep(&rest, ",");
             if (word[0] == '\0') {
@@ -228,7 +238,7 @@ static int32_t find_available_leader(const struct model *m, const struct model_p
     return p != NULL && model_broker_responds(m, p->leader) ? p->leader : MODEL_NO_BROKER;
 }
 
-static struct survey *select_topics(struct arena *arena, const struct selection *words,
+static struct survey *select_topics(struct arena *arena, const struct word_list *words,
                                     const struct model *m)
 {
     struct survey *survey = arena_alloc(arena, sizeof *survey);
@@ -252,7 +262,7 @@ static struct survey *select_topics(struct arena *arena, const struct selection 
 
 static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
 {
-    struct survey *survey = q->data = select_topics(&q->arena, spec->data, m);
+    struct survey *survey = q->data = select_topics(&q->arena, words_of(spec), m);
     const char **names = NULL;
     int count = 0;
     q->is_optional = true;
@@ -385,7 +395,7 @@ static bool plan_promotion(struct action_plan *plan, const struct action_spec *s
                            const struct model *m, struct err_text *text)
 {
     const struct survey *survey = spec->queried;
-    const struct selection *words = spec->data;
+    const struct word_list *words = words_of(spec);
     text_add(plan->title, spec->ops == &action_mirror_promote ? "Promote" : "Fail over");
     if (ARRAY_ANY(t, survey->items, survey->count, !t->is_described)) {
         PLAN_WAIT(plan, "Waiting for the settings of the topics.");
@@ -618,7 +628,7 @@ static const char *advise(enum kafka_error code)
 
 /* A query may wait for a leader or a coordinator that has just failed. */
 #define PROMOTION                                                                                  \
-    .data_size = sizeof(struct selection), .parse = parse, .reads.query = query,                   \
+    .parameters = parameters, .parse = parse, .reads.query = query,                                \
     .reads.extra_timeout_ms = ADMIN_CLIENT_TIMEOUT_MS, .plan = plan_promotion,                     \
     .preview.row_json = encode_row, .preview.kafka_command = format_kafka_command,                 \
     .send = send_request, .can_validate = true, .advance = await_leaders, .verify = verify,        \

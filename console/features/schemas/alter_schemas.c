@@ -11,9 +11,14 @@ enum { READ_BACK_TIMEOUT_MS = 3000, SHOWN_REASONS = 6 };
 
 struct schema_change {
     const char *subject;
-    const char *file;
+    struct word_list words; /* The file, and then its type and references. */
     const char *request; /* The JSON that registers a schema, or NULL to set a level. */
     const char *level;   /* NULL removes the subject's own level. */
+};
+
+static const struct parameter schema_parameters[] = {
+    {PARAMETER_ARGUMENT, STORED_IN(struct schema_change, words)},
+    {.name = nullptr},
 };
 
 struct answer {
@@ -45,8 +50,7 @@ static enum err parse_subject(struct action_spec *spec, const char *word, struct
 static enum err parse_schema(struct action_spec *spec, struct err_text *text)
 {
     struct schema_change *change = spec->data;
-    change->file = arena_strdup(&spec->arena, spec->args[0]);
-    json_auto_t *body = registry_parse_schema(spec->args, spec->arg_count, text);
+    json_auto_t *body = registry_parse_schema(change->words.items, change->words.count, text);
     AUTO_FREE char *request = json_dumps(body, JSON_COMPACT);
     change->request = arena_strdup_or_null(&spec->arena, request);
     return request != NULL ? ERR_NONE : ERR_INVALID;
@@ -130,9 +134,9 @@ static bool plan_register(struct action_plan *plan, const struct action_spec *sp
                           UNUSED const struct model *m, UNUSED struct err_text *text)
 {
     const struct registry_check *c = &((const struct subject_state *)spec->queried)->check;
-    char *source =
-        text_format(action_add_detail(plan, "schema"), "%s (%s)",
-                    TEXT_SAFE(((const struct schema_change *)spec->data)->file), c->own.type);
+    char *source = text_format(
+        action_add_detail(plan, "schema"), "%s (%s)",
+        TEXT_SAFE(((const struct schema_change *)spec->data)->words.items[0]), c->own.type);
     FOR_EACH(e, c->own.references.entries, c->own.references.number) {
         text_add(source, " %s", TEXT_SAFE(e->text));
     }
@@ -257,7 +261,11 @@ static const struct action_service registry = {.select = select_registry};
     .send = send_change, .advance = read_back, .verify = verify, .arguments[0] = parse_subject
 
 const struct action_ops action_schema_register = {
-    REGISTRY_ACTION, .name = "schema-register", .parse = parse_schema, .plan = plan_register,
+    REGISTRY_ACTION,
+    .name = "schema-register",
+    .parameters = schema_parameters,
+    .parse = parse_schema,
+    .plan = plan_register,
     .replay.irreversible =
         "records may already use the schema; the registry's own tools can delete it"};
 const struct action_ops action_schema_level = {
