@@ -462,6 +462,24 @@ static bool revert_blocked_rows(struct action *a, const struct model *m)
     return any;
 }
 
+static enum batch_step start_next_batch(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    batch_mark_rows(a, ACTION_ROW_DONE);
+    bool any = batch_select_next(a);
+    ASSERT(any);
+    if (a->stop) {
+        text_add(why, "requested by the operator");
+        return BATCH_STEP_STOP;
+    }
+    struct action_row *changed = find_changed_row(a, m);
+    if (changed != NULL) {
+        return stop_at(a, changed, why);
+    }
+    a->batch.phase = (enum action_phase)phase_from(a, 0);
+    ASSERT(a->batch.phase < ACTION_PHASE_COUNT);
+    return BATCH_STEP_SEND;
+}
+
 enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     ASSERT(a->state == ACTION_VERIFYING);
@@ -518,18 +536,5 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         a->batch.phase = (enum action_phase)phase;
         return BATCH_STEP_SEND;
     }
-    batch_mark_rows(a, ACTION_ROW_DONE);
-    bool any = batch_select_next(a);
-    ASSERT(any);
-    if (a->stop) {
-        text_add(why, "requested by the operator");
-        return BATCH_STEP_STOP;
-    }
-    struct action_row *changed = find_changed_row(a, m);
-    if (changed != NULL) {
-        return stop_at(a, changed, why);
-    }
-    a->batch.phase = (enum action_phase)phase_from(a, 0);
-    ASSERT(a->batch.phase < ACTION_PHASE_COUNT);
-    return BATCH_STEP_SEND;
+    return start_next_batch(a, m, why);
 }
