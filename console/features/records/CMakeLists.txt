@@ -9,6 +9,8 @@ add_custom_command(
 file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 
 module(console_protobuf FOLDERS protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire LINKS PkgConfig::PROTOBUF_C)
-module(console_records FOLDERS scan formats USES console_poller console_protobuf regex
+module(console_formats FOLDERS formats USES console_client console_snapshot console_protobuf regex
+  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::PCRE2 PkgConfig::ZLIB m)
+module(console_records FOLDERS scan USES console_change_journal console_formats
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::PCRE2 PkgConfig::ZLIB ${JQ_LIBRARY} m)
 feature(FOLDERS commands screens USES console_records)

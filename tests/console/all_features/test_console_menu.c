@@ -22,7 +22,7 @@
 #include "console/features/connect/facts.h"
 #include "console/features/groups/screens.h"
 #include "console/features/partitions/screens.h"
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 #include "console/features/records/screens.h"
 #include "console/features/security/screens.h"
 #include "console/features/set_aside/screens.h"

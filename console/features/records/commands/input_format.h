@@ -4,7 +4,7 @@
  * refused. An export that went through `jq .` would otherwise turn two records into 34. */
 #pragma once
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 enum input_format {
     INPUT_FORMAT_UNDECIDED, /* The first line has not arrived completely. */

@@ -5,7 +5,7 @@
  * line or with the input, and is left for the parser to reject. */
 #pragma once
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 /* Starts zeroed, apart from `is_json`. */
 struct input_splitter {

@@ -1,7 +1,7 @@
 /* Parses the JSON records that record_output.h prints. */
 #pragma once
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 /* Parses one object of `topic consume` or `topic tail` into `out`, whose data goes into `arena`.
  * Only the value is required: the partition defaults to ANY_PARTITION, and the timestamp to now.

@@ -4,7 +4,7 @@
  * registry and {cents, units} in the destination's, consumers there would read swapped values. */
 #pragma once
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 struct schema_match;
 struct settings;

@@ -5,8 +5,8 @@
 #include "console/features/records/formats/avro_logical.h"
 #include "console/features/records/formats/cpu_limit.h"
 #include "console/features/records/formats/json_input.h"
+#include "console/features/records/formats/message.h"
 #include "console/features/records/formats/schema_format.h"
-#include "console/features/records/scan/message.h"
 
 enum { MAX_BYTES = 64 << 20, SECONDS_PER_DAY = 86400 };
 

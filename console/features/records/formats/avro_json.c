@@ -6,7 +6,7 @@
 #include "console/features/records/formats/avro_logical.h"
 #include "console/features/records/formats/avro_schema.h"
 #include "console/features/records/formats/json_text.h"
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 /* A null takes at most a byte, so a few bytes of a wide record can stand for much output. */
 enum { BASE_OUTPUT_BYTES = 1 << 20, MAX_EXPANSION = 1000, MAX_OUTPUT_BYTES = 16 << 20 };

@@ -5,7 +5,7 @@
  * appends to `out` and leaves it NUL-terminated. */
 #pragma once
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 enum record_format {
     RECORD_FORMAT_AUTO,

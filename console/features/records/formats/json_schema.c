@@ -1,6 +1,6 @@
 #include "console/features/records/formats/json_schema.h"
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 enum { MAX_RESOURCES = 4096, MAX_URI_BYTES = 2048 };
 

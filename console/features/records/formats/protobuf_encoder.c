@@ -4,9 +4,9 @@
 
 #include "common/base/base64.h"
 #include "console/features/records/formats/json_input.h"
+#include "console/features/records/formats/message.h"
 #include "console/features/records/formats/protobuf_json.h"
 #include "console/features/records/formats/schema_format.h"
-#include "console/features/records/scan/message.h"
 
 #define DIGITS "0123456789"
 

@@ -4,12 +4,12 @@
 
 #include "common/base/base64.h"
 #include "common/secrets/read_file.h"
+#include "console/features/records/formats/message.h"
 #include "console/features/records/formats/protobuf_encoder.h"
 #include "console/features/records/formats/protobuf_json.h"
 #include "console/features/records/protobuf/protobuf_pool.h"
 #include "console/features/records/protobuf/protobuf_text.h"
 #include "console/features/records/protobuf/protoc.h"
-#include "console/features/records/scan/message.h"
 
 enum { SMALLEST_TAG = 0x08, LENGTH_DELIMITED_FIELD_1 = 0x0a };
 

@@ -6,8 +6,8 @@
 #include "common/base/base64.h"
 #include "console/features/records/formats/avro_logical.h"
 #include "console/features/records/formats/json_text.h"
+#include "console/features/records/formats/message.h"
 #include "console/features/records/protobuf/protobuf_pool.h"
-#include "console/features/records/scan/message.h"
 
 enum {
     MAX_DEPTH = 100, /* As in Protobuf's own parsers. */

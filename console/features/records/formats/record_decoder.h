@@ -14,8 +14,8 @@
  * again keeps its serializer's framing. */
 #pragma once
 
+#include "console/features/records/formats/message.h"
 #include "console/features/records/formats/schema_format.h"
-#include "console/features/records/scan/message.h"
 
 enum { RECORD_DECODER_POLL_MS = 5 };
 

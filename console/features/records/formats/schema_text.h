@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/base/prelude.h"
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 struct record_schema;
 

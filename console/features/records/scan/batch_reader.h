@@ -4,7 +4,7 @@
 
 #include "common/wire/messages/fetch.h"
 #include "common/wire/record_iterator.h"
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 enum { BATCH_READER_MAX_BYTES = 256 << 20 }; /* The limit on a batch, compressed or not. */
 

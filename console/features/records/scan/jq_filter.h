@@ -8,7 +8,7 @@
  * only the current record. The next record gets a new process. */
 #pragma once
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 enum jq_outcome {
     JQ_PENDING,    /* Repeat the call. */

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "console/base/text_format.h"
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 /* Of those that fit equally well, the first is chosen. */
 enum partitioner {

@@ -3,7 +3,7 @@
 
 #include "console/base/text_format.h"
 #include "console/core/text/shared_options.h"
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 enum { QUERY_MAX_TERMS = 16, QUERY_TAIL_RECORDS = 100 };
 

@@ -5,7 +5,7 @@
  * the record, so a caller that needs a tree parses this text. */
 #pragma once
 
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 /* Appends the record as one compact JSON object in ASCII, without a newline or a terminator. The
  * object has the member "topic" unless `topic` is NULL. */

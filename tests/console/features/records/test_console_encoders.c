@@ -8,8 +8,8 @@
 
 #include "console/features/records/formats/format.h"
 #include "console/features/records/formats/json_input.h"
+#include "console/features/records/formats/message.h"
 #include "console/features/records/formats/schema_format.h"
-#include "console/features/records/scan/message.h"
 #include "tests/support/test_main.h"
 
 #define LOGICAL(type, name) "{'type':'" type "','logicalType':'" name "'}"

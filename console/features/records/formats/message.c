@@ -1,4 +1,4 @@
-#include "console/features/records/scan/message.h"
+#include "console/features/records/formats/message.h"
 
 static size_t size_of(struct wire_bytes bytes)
 {
