@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-GENERATOR = Path(__file__).parents[2] / 'console/core/snapshot/generate_members.py'
+GENERATOR = Path(__file__).parents[3] / 'console/core/snapshot/generate_members.py'
 
 
 def generate(folder, members):
