@@ -48,10 +48,12 @@ const struct admin_group *admin_describe_group(struct admin admin, const char *g
     struct describe_groups_request classic = {.groups = {&id, 1}};
     struct consumer_group_describe_request consumer = {.group_ids = {&id, 1}};
     struct streams_group_describe_request streams = {.group_ids = {&id, 1}};
-    const struct admin_call calls[] = {
-        [ADMIN_CLASSIC_GROUP] = {&wire_describe_groups_request, &classic},
-        [ADMIN_CONSUMER_GROUP] = {&wire_consumer_group_describe_request, &consumer},
-        [ADMIN_STREAMS_GROUP] = {&wire_streams_group_describe_request, &streams}};
+    const struct {
+        const struct wire_message *schema;
+        const void *body;
+    } calls[] = {[ADMIN_CLASSIC_GROUP] = {&wire_describe_groups_request, &classic},
+                 [ADMIN_CONSUMER_GROUP] = {&wire_consumer_group_describe_request, &consumer},
+                 [ADMIN_STREAMS_GROUP] = {&wire_streams_group_describe_request, &streams}};
     return admin_call_send(admin, (struct admin_call){calls[protocol].schema, calls[protocol].body,
                                                       .node = cluster_coordinator(group),
                                                       .entries = "groups",

@@ -156,8 +156,8 @@ static enum err check_console_setting(struct loader *l, const struct client_prop
     static const char *const names[] = {"protected", "read.only", "map", "socks5"};
     const char *value = setting_trim(arena_strdup(&l->arena, property->value));
     struct setting_info info;
-    if (!ARRAY_ANY(name, names, ARRAY_LENGTH(names), str_equal(*name, property->name)) ||
-        value[0] == '\0' || strcasecmp(value, "false") == 0 ||
+    bool is_guard = ARRAY_ANY(name, names, ARRAY_LENGTH(names), str_equal(*name, property->name));
+    if (!is_guard || value[0] == '\0' || strcasecmp(value, "false") == 0 ||
         !settings_info_of(l->settings, property->name, &info) || info.source == SETTING_FROM_FILE ||
         info.source == SETTING_FROM_ARGUMENT) {
         return ERR_NONE;
@@ -198,9 +198,10 @@ static bool may_be_address(const struct loader *l, const struct client_property 
 static enum err check_address(const struct loader *l, struct err_text *text)
 {
     const struct client_property_list *list = &l->properties;
-    if (ARRAY_ANY(item, list->items, list->count,
-                  str_equal(item->name, "bootstrap.servers") ||
-                      str_equal(item->name, "bootstrap.controllers"))) {
+    bool has_address = ARRAY_ANY(item, list->items, list->count,
+                                 str_equal(item->name, "bootstrap.servers") ||
+                                     str_equal(item->name, "bootstrap.controllers"));
+    if (has_address) {
         return ERR_NONE;
     }
     const struct client_property *unread =

@@ -54,8 +54,9 @@ static const char *store(const struct parameter *row, const char *word, void *to
 enum err parameter_store_option(const struct parameter *row, const char *word, void *to,
                                 struct arena *arena, struct err_text *text)
 {
+    const void *member = (char *)to + row->member.offset;
     bool is_full = row->member.type == PARAMETER_LIST &&
-                   ((struct word_list *)((char *)to + row->member.offset))->count == row->max_count;
+                   ((const struct word_list *)member)->count == row->max_count;
     const char *expected =
         is_full ? TEXT_FORMAT("fewer --%s options", row->name) : store(row, word, to, arena);
     if (expected != nullptr) {

@@ -85,7 +85,7 @@ struct backup_broker_facts {
 
 struct backup_topic_facts {
     int choice ROW(15); /* enum backup_choice */
-    bool lacks_backup; /* Derived: other topics have a backup, and this one was not left out. */
+    bool lacks_backup;  /* Derived: other topics have a backup, and this one was not left out. */
 };
 
 struct backup_partition_facts {

@@ -244,8 +244,10 @@ static bool read_entry(struct reader *r, const struct csv_row *row, struct parti
     if (r->column_count == 0 && !assume_columns(r, row, why)) {
         return false;
     }
-    if (row->count > r->column_count ||
-        ARRAY_ANY(c, r->columns + row->count, r->column_count - row->count, *c != COLUMN_COUNT)) {
+    bool differs =
+        row->count > r->column_count ||
+        ARRAY_ANY(c, r->columns + row->count, r->column_count - row->count, *c != COLUMN_COUNT);
+    if (differs) {
         return ERR_FAIL(why, false,
                         "the number of fields differs from the first line; expected " ROW_USAGE);
     }
