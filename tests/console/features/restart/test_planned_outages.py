@@ -126,6 +126,13 @@ def start():
         operator.kill()
 
 
+def make_quorum_dynamic(operator):
+    """The controller refuses that until each voter has reported to it, which takes a moment after an election."""
+    line = 'cluster alter --upgrade-feature kraft.version=1 --confirm cluster'
+    wait_for('the voters have reported', lambda: 'has not reported' not in operator.run(line, status=None), PATIENCE_S)
+    assert 'Nothing to do' in operator.run(line)
+
+
 def leaders(cluster):
     return sorted(row['leader'] for row in cluster.console('partitions') if row['topic'] == 'orders')
 
@@ -221,7 +228,7 @@ def test_the_next_restart_removes_the_mark_of_a_forgotten_one(start):
 def test_a_retirement_and_a_restart_exclude_each_other(start):
     # Broker 1 receives no replicas during its restart, so the drain of broker 4 must not need it.
     cluster, ann, bob = start(nodes=4, controllers=4, layout=[[1, 2, 4], [3, 4, 1], [4, 1, 2]])
-    ann.run('cluster alter --upgrade-feature kraft.version=1 --confirm cluster')
+    make_quorum_dynamic(ann)
     ann.start('cluster restart --broker 1')
     ann.wait_for_command()
     bob.start('broker retire 4 --confirm 4')
@@ -240,7 +247,7 @@ def test_a_retirement_and_a_restart_exclude_each_other(start):
 
 def test_a_voter_is_not_removed_while_the_rest_need_a_marked_one(start):
     _, ann, bob = start()
-    ann.run('cluster alter --upgrade-feature kraft.version=1 --confirm cluster')
+    make_quorum_dynamic(ann)
     ann.start('cluster restart --broker 1')
     ann.wait_for_command()
     removal = 'quorum remove-voter 3 --confirm 3 --allow-two-voters'
