@@ -1,11 +1,12 @@
 """Tests the options and listings that are meant for scripts. test_container_tools.py uses them too."""
 import json
 import os
+from unittest import mock
 
 import pytest
 
 from tests.console.records_fixture import RecordsTest
-from tests.support import kafka_client
+from tests.support import kafka_client, vendor_kafka, vendors
 from tests.support.cluster import Cluster, read, wait_for
 from tests.support.downloads import confluent_kafka
 
@@ -51,6 +52,25 @@ class ScriptingTest(RecordsTest):
         self.produce('e', '-p', '1')
         self.assertEqual(sorted(self.values('--as-group', 'billing')), ['d', 'e'])
         self.assertEqual(self.values('--as-group', 'billing'), [])
+
+    def test_only_the_errors_of_the_topic_count(self):
+        """A coordinator withholds the offsets of a topic that is being restored."""
+        unstable_offset_commit = 88
+        self.create()
+        self.produce('a', 'b')
+        withheld = ['restored']
+
+        def withhold(_stand_in, _request, response, _node):
+            partition = {'PartitionIndex': 0, 'CommittedOffset': -1, 'ErrorCode': unstable_offset_commit}
+            response['Topics'] += [{'Name': name, 'Partitions': [partition]} for name in withheld]
+
+        self.command[2] = vendor_kafka.StandIn(vendors.MSK, *self.servers.brokers).address
+        with mock.patch.dict(vendor_kafka.REWRITES, OffsetFetch=withhold):
+            self.assertEqual(self.values('--as-group', 'restoring', '--limit', '1'), ['a'])
+            withheld.append(self.topic)
+            self.assertEqual(self.values('--as-group', 'restoring', '--timeout', '2', status=3), [])
+            self.assertIn('cannot read the offsets of group restoring', self.stderr)
+        self.assertEqual(self.values('--as-group', 'restoring'), ['b'])
 
     def test_group_and_transactions(self):
         self.create()
