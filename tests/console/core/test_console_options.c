@@ -7,6 +7,7 @@
 #include "console/core/app/command_table.h"
 #include "console/core/app/commands.h"
 #include "console/core/app/options.h"
+#include "console/core/app/output/print_action.h"
 #include "console/core/engine/action.h"
 #include "tests/support/test_main.h"
 #include <setjmp.h>
@@ -48,6 +49,15 @@ static void test_negative_numbers_are_operands(void **state)
     assert_int_equal(parse("topic tail orders:0 -5 -c prod"), ERR_NONE);
     assert_string_equal(options.words[1], "-5");
     assert_string_equal(options.target.context, "prod");
+}
+
+static void test_advice_repeats_only_general_options(UNUSED void **state)
+{
+    assert_int_equal(parse("topic consume orders -b host:1 --proto-file a.proto --socks5 proxy:2 "
+                           "--schema-registry http://registry"),
+                     ERR_NONE);
+    assert_string_equal(print_connection_options(&options.target, &arena),
+                        " -b host:1 --socks5 proxy:2 --schema-registry http://registry");
 }
 
 static void test_errors_name_the_option(void **state)
@@ -441,6 +451,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_negative_numbers_are_operands),
+        cmocka_unit_test(test_advice_repeats_only_general_options),
         cmocka_unit_test(test_errors_name_the_option),
         cmocka_unit_test(test_a_repeated_option_does_not_lose_a_value),
         cmocka_unit_test(test_a_mistaken_check_is_still_a_check),

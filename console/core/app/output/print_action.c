@@ -9,6 +9,8 @@
 #include "console/core/engine/copy_progress.h"
 #include "console/core/engine/intent.h"
 #include "console/core/engine/kafka_command.h"
+#include "console/core/feature.h"
+#include "console/core/text/parameter.h"
 #include "console/core/text/secret_text.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
@@ -124,6 +126,18 @@ void print_progress_end(struct progress_printer *p)
     }
 }
 
+/* A feature may have a setting that only some commands accept, such as a file of schemas. */
+static bool suits_every_command(const struct target_option *set)
+{
+    FEATURES_EACH(options, options) {
+        const struct parameter *row = parameter_find(options, set->option);
+        if (row != nullptr) {
+            return row->is_general;
+        }
+    }
+    return true;
+}
+
 const char *print_connection_options(const struct target *t, struct arena *arena)
 {
     LOCAL_BYTES(out);
@@ -134,7 +148,7 @@ const char *print_connection_options(const struct target *t, struct arena *arena
         kafka_command_option(&out, "-b", t->bootstrap);
     }
     FOR_EACH(set, t->set, t->set_count) {
-        if (!starts_with(set->name, "protobuf.")) {
+        if (suits_every_command(set)) {
             /* A URL may contain a password. */
             kafka_command_option(&out, TEXT_FORMAT("--%s", set->option),
                                  ends_with(set->name, ".url")
