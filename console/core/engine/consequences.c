@@ -689,7 +689,6 @@ void consequences_poll_scope(const struct action *a, struct poll_scope *scope)
             poll_scope_add_lookup(scope, t->name, t->cutoff_ms);
         }
         if (t->lacks_settings && scope->setting_count < POLL_MAX_TOPIC_SETTINGS) {
-            scope->parts |= 1u << MODEL_SETTINGS;
             poll_scope_add_settings(scope, t->name, MODEL_NO_BROKER);
         }
     }

@@ -100,7 +100,6 @@ void replica_loss_poll_topic(struct poll_scope *scope, const char *topic)
 {
     enum { TOPICS_MAX = 500 }; /* Each poll compares every topic with all of these names. */
     if (topic[0] != '\0' && scope->setting_count < TOPICS_MAX) {
-        scope->parts |= 1u << MODEL_SETTINGS;
         poll_scope_add_settings(scope, topic, MODEL_NO_BROKER);
     }
 }

@@ -27,6 +27,7 @@ void poll_scope_add_group(struct poll_scope *w, const char *group)
 void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker)
 {
     const char *name = text_or(topic, "");
+    w->parts |= 1u << MODEL_SETTINGS;
     if (name[0] == '\0' && broker == MODEL_NO_BROKER) {
         w->broker_settings = true;
         return;
@@ -41,12 +42,14 @@ void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t br
 void poll_scope_add_named_settings(struct poll_scope *w, enum config_resource type,
                                    const char *name)
 {
+    w->parts |= 1u << MODEL_SETTINGS;
     /* The number is the negated type, where that of a broker's loggers is its id. */
     add_name(w, &w->other_settings, &w->other_setting_count, name, -(int)type);
 }
 
 void poll_scope_add_loggers(struct poll_scope *w, int32_t broker)
 {
+    w->parts |= 1u << MODEL_SETTINGS;
     add_name(w, &w->other_settings, &w->other_setting_count, "", broker);
 }
 

@@ -187,7 +187,6 @@ static struct row_rank rank_row(const struct row *row)
 static void poll_overrides(struct view_poll *p)
 {
     if (p->target->shows_details) {
-        p->scope->parts |= 1u << MODEL_SETTINGS;
         poll_scope_add_settings(p->scope, p->target->topic, p->target->broker);
     }
 }

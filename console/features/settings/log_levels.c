@@ -41,7 +41,6 @@ static enum err set_subject(struct action_spec *spec, UNUSED struct err_text *te
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    scope->parts |= 1u << MODEL_SETTINGS;
     poll_scope_add_loggers(scope, spec->broker);
 }
 

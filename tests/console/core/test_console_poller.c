@@ -562,6 +562,7 @@ static void test_config_scope_is_deduplicated(void **state)
     poll_scope_add_settings(&scope, NULL, 2);
     poll_scope_add_settings(&scope, "orders", MODEL_NO_BROKER);
     assert_int_equal(scope.setting_count, 3);
+    assert_int_equal(scope.parts, 1u << MODEL_SETTINGS); /* Or no poll would read them. */
     poll_scope_free(&scope);
 }
 
