@@ -243,7 +243,6 @@ static bool verify_points(const struct action *a, UNUSED const struct model *m, 
 
 const struct action_ops action_backup_purge = {
     .name = "backup-purge",
-    .data_size = sizeof(struct purge),
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
     .reads.query = query_points,

@@ -494,7 +494,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 
 const struct action_ops action_group_skip = {
     .name = "group-skip",
-    .data_size = sizeof(struct skip),
     .arguments = {action_spec_set_group, action_spec_set_partition},
     .parameters = parameters,
     .parse = parse,

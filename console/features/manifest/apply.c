@@ -328,7 +328,6 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_apply = {
     .name = "apply",
-    .data_size = sizeof(struct apply_spec),
     .parameters = parameters,
     .parse = parse,
     .reads.poll_scope = poll_scope,

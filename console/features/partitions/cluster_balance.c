@@ -48,7 +48,6 @@ static enum err parse_measure(struct action_spec *spec, struct err_text *text)
 }
 
 const struct action_ops action_balance_leaders = {.name = "balance-leaders",
-                                                  .data_size = sizeof(struct leader_balance),
                                                   .parameters = parameters,
                                                   .parse = parse_measure,
                                                   .plan = plan_leaders,

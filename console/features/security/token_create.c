@@ -131,7 +131,6 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
 
 const struct action_ops action_token_create = {
     .name = "token-create",
-    .data_size = sizeof(struct creation),
     .parameters = parameters,
     .parse = parse,
     .reads.query = query,

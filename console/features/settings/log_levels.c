@@ -75,7 +75,6 @@ static bool plan_levels(struct action_plan *plan, const struct action_spec *spec
 
 const struct action_ops action_log_levels = {
     .name = "log-levels",
-    .data_size = sizeof(struct config_spec),
     .arguments = {action_spec_set_broker},
     .parameters = parameters,
     .parse = set_subject,

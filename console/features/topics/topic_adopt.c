@@ -367,7 +367,6 @@ static void format_success(UNUSED const struct action *a, char headline[TEXT_MAX
 
 const struct action_ops action_topic_adopt = {
     .name = "topic-adopt",
-    .data_size = sizeof(struct stray_selection),
     .parameters = parameters,
     .parse = parse,
     .reads.query = stray_survey_query,

@@ -187,7 +187,6 @@ static enum err resolve(struct action_spec *spec, UNUSED const struct model *m,
 
 const struct action_ops action_topic_create = {
     .name = "topic-create",
-    .data_size = sizeof(struct creation),
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
     .parse = parse,

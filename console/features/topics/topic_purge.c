@@ -194,7 +194,6 @@ static enum batch_step await_brokers(struct action *a, const struct model *m, ch
 
 const struct action_ops action_topic_purge = {
     .name = "topic-purge",
-    .data_size = sizeof(struct purge),
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
     .reads.query = query,

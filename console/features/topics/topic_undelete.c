@@ -240,7 +240,6 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_topic_undelete = {
     .name = "topic-undelete",
-    .data_size = sizeof(struct undeletion),
     .parameters = parameters,
     .parse = parse,
     .reads.needs.parts = 1u << MODEL_ACLS,
