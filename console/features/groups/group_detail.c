@@ -344,6 +344,7 @@ static void summarize(const struct model_group *g, char out[TEXT_MAX])
 
 void groups_summarize(const struct view *v, struct object_summary *out)
 {
+    ASSERT(v->scope.group != NULL);
     const struct model_group *g = group_detail_selected(v);
     text_add(out->name, "%s", v->scope.group);
     if (g != NULL) {

@@ -509,6 +509,7 @@ const struct view_ops view_users = {
 static json_t *explanation_of(const struct view *v, json_t *acls)
 {
     const struct acl_explanation *x = explanation_in(v);
+    ASSERT(x != NULL);
     json_t *caveats = JSON_ARRAY_OF(item, x->caveats, x->caveat_count, json_string(*item));
     return json_pack("{ss? so? sb sb so so so}", "outcome", x->outcome, "rule",
                      x->rule == NULL ? NULL : json_of_struct(&rule_fields, v->model, NULL, x->rule),
