@@ -133,6 +133,13 @@ static void expect_generated(const char *path, const char *marker, const struct 
     mem_free(old);
 }
 
+static void test_every_condition_of_a_node_has_a_row(UNUSED void **state)
+{
+    FOR_EACH(rule, node_condition_rules, NODE_CONDITION_COUNT) {
+        assert_int_not_equal(health_condition_find(rule->key), MODEL_REASON_NONE);
+    }
+}
+
 static void test_alert_rules_are_current(UNUSED void **state)
 {
     LOCAL_BYTES(out);
@@ -202,6 +209,7 @@ TEST_MAIN()
         cmocka_unit_test(test_rows_are_complete),
         cmocka_unit_test(test_every_row_names_an_existing_view),
         cmocka_unit_test(test_the_check_can_detect_every_row),
+        cmocka_unit_test(test_every_condition_of_a_node_has_a_row),
         cmocka_unit_test(test_alert_rules_are_current),
         cmocka_unit_test(test_runbook_is_current),
     };

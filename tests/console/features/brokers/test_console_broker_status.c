@@ -13,6 +13,7 @@
 #include "common/wire/node_conditions.h"
 #include "console/core/health/broker_pauses.h"
 #include "console/core/health/broker_slowness.h"
+#include "console/core/health/health_conditions.h"
 #include "console/core/model/derive.h"
 #include "console/core/poller/responses/broker_statistics.h"
 #include "console/core/poller/responses/responses.h"
@@ -385,8 +386,11 @@ static void test_conditions_that_nodes_report(UNUSED void **state)
 {
     struct model *m = new_cluster();
     FOR_EACH(rule, node_condition_rules, NODE_CONDITION_COUNT) {
-        report_condition(m, 9, rule->key, 0);
-        assert_string_equal(causes_of(m), TEXT_FORMAT("node 9 %s: detail", rule->text));
+        /* Some belong to features that a build can leave out. */
+        if (health_condition_find(rule->key) != MODEL_REASON_NONE) {
+            report_condition(m, 9, rule->key, 0);
+            assert_string_equal(causes_of(m), TEXT_FORMAT("node 9 %s: detail", rule->text));
+        }
     }
     report_condition(m, 9, "certificate_expiring", START_MS + 1);
     report_condition(m, 1, "of_a_later_release", 0);

@@ -398,7 +398,12 @@ static void test_view_shows_a_recorded_report(void **state)
     show_recorded(model);
     check("healing-overview");
     keys(":healing describe\n");
-    check("healing");
+    FOR_EACH_VIEW(view) {
+        /* The golden screen has the sub-tab of the backups, which a build can leave out. */
+        if (strcmp(view->name, "backups") == 0) {
+            check("healing");
+        }
+    }
     const struct model *redacted = redact(model, (const uint8_t[REDACT_SALT_BYTES]){0});
     show_recorded(redacted);
     model_unref(redacted);
