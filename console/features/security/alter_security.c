@@ -106,8 +106,11 @@ static bool add_command_rows(struct action_plan *plan, const struct security_com
     }
     /* A mistyped revocation must not look like a success. */
     if (plan->row_count == 0) {
-        err_set(text, "no %s matches; see `%s list`", security_kinds[c->kind].noun,
-                security_kinds[c->kind].command);
+        static const char *const listings[SECURITY_KINDS] = {[SECURITY_USER] = "`user list`",
+                                                             [SECURITY_ACL] = "`acl list`",
+                                                             [SECURITY_QUOTA] = "`quota list`",
+                                                             [SECURITY_POLICY] = "`policy list`"};
+        err_set(text, "no %s matches; see %s", security_kinds[c->kind].noun, listings[c->kind]);
     }
     return plan->row_count > 0;
 }
