@@ -381,7 +381,11 @@ def test_a_host_gets_a_disk_two_neighbours_and_new_certificates_under_transactio
     for number in 1, 2, 3:
         site.setup(number)
     site.start(2, 3)
-    site.console('topic', 'alter', '__transaction_state', '--replication-factor', '3')
+
+    def has_grown(topic):
+        rows = json.loads(site.console('topic', 'describe', topic, '--format', 'json'))
+        return all([replica['in_sync'] for replica in row['replicas']] == [True] * 3 for row in rows)
+    wait_for('the controller has added replicas', lambda: has_grown('__transaction_state') and has_grown('orders'), 120)
     for step in re.findall(r'(?m)^  barnabas ([^#\n]*)', steps):
         site.console(*step.replace('TOPIC', 'orders').split())
     assert site.voters() == [1, 2, 3]
