@@ -36,5 +36,5 @@ ninja -C build/dev --quiet console_test_programs || fail 'the build failed'
 BARNABAS_QUICK=1 ctest --test-dir build/dev --output-on-failure --no-tests=error -j "$(nproc)" -R '^test_console_' \
     -LE slow || fail 'the C tests failed'
 BARNABAS_BUILD=build/dev pytest tests/console -n "$((3 * $(nproc)))" \
-    -m 'not slow and not interop and not long' || fail 'the Python tests failed'
+    -m 'not slow and not interop and not long and not all_features' || fail 'the Python tests failed'
 echo "without-features: the console builds and passes its tests without $*"

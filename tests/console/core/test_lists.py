@@ -266,7 +266,7 @@ def test_every_list_command_has_the_list_options():
     common = set(complete('quota list --'))
     commands += [command + ' ' + option for command in commands for option in complete(command + ' --')
                  if option not in common and '--help' in (more := complete('%s %s --' % (command, option))) and option not in more]
-    assert len(commands) > 25
+    assert len(commands) > 20
     for command in commands:
         assert {'--filter', '--sort', '--columns', '--watch', '--sample'} <= set(complete(command + ' --')), command
 

@@ -90,6 +90,9 @@ class Mouse(Case):
         expect('^warning')
         self.expect_mouse(True)
         self.click('Part')
+        self.click('^topic ')  # The default order changes as soon as the rates are known.
+        expect('sorted by topic')
+        self.terminal.keys('g')
         expect('Replicas of archive-0-0')
         self.turn_wheel(WHEEL_DOWN, 5)
         expect('Replicas of orders-3')

@@ -2,7 +2,10 @@
 
 import tarfile
 
+import pytest
 
+
+@pytest.mark.all_features  # The bundle has a listing of each feature.
 def test_bundle(transcript):
     transcript.use_nodes(1)
     transcript.create_topic('orders', [1])

@@ -1,6 +1,9 @@
 """The recorded behaviour of this folder's commands; see tests/console/transcript.py."""
 
+import pytest
 
+
+@pytest.mark.all_features  # A partition's JSON has the fields of its backup.
 def test_partitions_on_kafka(transcript):
     transcript.use_mock(brokers=4)
     transcript.show(

@@ -1,8 +1,11 @@
 """The recorded behaviour of this folder's commands; see tests/console/transcript.py."""
 
+import pytest
+
 from tests.support.record_batch_builder import batch_of
 
 
+@pytest.mark.all_features  # A partition's JSON has the fields of its backup.
 def test_topics_on_kafka(transcript):
     transcript.use_mock()
     transcript.show('topic list', 'topic describe payments', 'topic describe payments --flow')
