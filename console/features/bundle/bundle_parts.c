@@ -9,7 +9,6 @@
 #include "console/core/feature.h"
 #include "console/core/poller/session.h"
 #include "console/core/text/secret_text.h"
-#include "console/core/text/secret_text.h"
 
 enum { INCOMPLETE = 3, MAX_LISTINGS = 64, MAX_VOTERS = 16, SAMPLE_MS = 1000 };
 
