@@ -294,11 +294,35 @@ static struct slice records_of(const struct read_ahead *ahead,
     return (struct slice){copy, copy->data, size};
 }
 
+static void on_read_retry(struct env_timer *timer)
+{
+    share_partition_schedule(CONTAINER_OF(timer, struct share_partition, read_retry_timer));
+}
+
+/* The replica's watch fires when a batch has been repaired or downloaded, but not at the end of
+ * every wait, such as that for rebuilt transactions. A Fetch tries again with its next request. A
+ * share session polls only the partitions that are offered to it, so the offer must be repeated. */
+static void retry_read_later(struct share_partition *p)
+{
+    enum { RETRY_MS = 500 };
+    if (!env_timer_armed(&p->read_retry_timer)) {
+        p->read_retry_timer.fire = on_read_retry;
+        env_timer_after(p->group->shares->env, &p->read_retry_timer, RETRY_MS);
+    }
+}
+
 int64_t acquire_next_offset(struct share_partition *p, const struct replica *replica)
 {
     int32_t max_locks = share_group_settings(p->group)->partition_max_record_locks;
     int64_t offset = in_flight_next_offset(&p->records, max_locks);
-    if (offset < 0 || offset >= limit_offset_of(p, replica) ||
+    bool is_at_limit = offset >= limit_offset_of(p, replica);
+    /* A marker raises the high watermark to 35 while the log rebuilds its transactions. The last
+     * stable offset stays at 16 until that has ended, and no later append may come. */
+    if (is_at_limit && offset < replica_high_watermark(replica) &&
+        !log_knows_transactions(replica_log(replica))) {
+        retry_read_later(p);
+    }
+    if (offset < 0 || is_at_limit ||
         (offset == p->records.end_offset && p->records.ranges.count > FREE_RANGES_TO_ACQUIRE &&
          !memory_has_room(p->charge.account, MEMORY_SHARE_PARTITIONS, 1))) {
         return -1;
@@ -333,23 +357,6 @@ static void forget_stale_error(struct share_partition *p, int64_t offset)
         (offset != ahead->first_offset ||
          env_now_ms(p->group->shares->env) - ahead->ended_ms > ERROR_EXPIRY_MS)) {
         ahead->error = ERR_NONE;
-    }
-}
-
-static void on_read_retry(struct env_timer *timer)
-{
-    share_partition_schedule(CONTAINER_OF(timer, struct share_partition, read_retry_timer));
-}
-
-/* The replica's watch fires when a batch has been repaired or downloaded, but not at the end of
- * every wait, such as that for rebuilt transactions. A Fetch tries again with its next request. A
- * share session polls only the partitions that are offered to it, so the offer must be repeated. */
-static void retry_read_later(struct share_partition *p)
-{
-    enum { RETRY_MS = 500 };
-    if (!env_timer_armed(&p->read_retry_timer)) {
-        p->read_retry_timer.fire = on_read_retry;
-        env_timer_after(p->group->shares->env, &p->read_retry_timer, RETRY_MS);
     }
 }
 
