@@ -35,7 +35,7 @@ void apply_links(struct model *draft, int32_t node, const struct describe_links_
         return;
     }
     int working = ARRAY_SUM(int, in, r->links.items, r->links.count, in->state == LINK_OK);
-    report->started_ms = untrusted_time_ms(now_ms, r->uptime_ms);
+    report->started_ms = untrusted_time_ms(r->uptime_ms, now_ms);
     report->working = fields_new(&draft->arena, &link_fields, working);
     report->problems = fields_new(&draft->arena, &link_fields, r->links.count - working);
     FOR_EACH_ITEM(in, r->links) {
@@ -48,7 +48,7 @@ void apply_links(struct model *draft, int32_t node, const struct describe_links_
             .state = (uint8_t)in->state < LINK_STATES ? (enum link_state)in->state : LINK_UNKNOWN,
             .address = untrusted_text(&draft->arena, in->address, MAX_TEXT_BYTES),
             .message = untrusted_text_or_null(&draft->arena, in->message, MAX_TEXT_BYTES),
-            .probed_ms = untrusted_time_ms(now_ms, in->age_ms),
+            .probed_ms = untrusted_time_ms(in->age_ms, now_ms),
             .round_trip_us = model_or_unknown(in->round_trip_us),
             .clock_offset_ms = in->round_trip_us >= 0 ? in->clock_offset_ms : MODEL_UNKNOWN};
     }
