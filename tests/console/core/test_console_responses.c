@@ -11,6 +11,7 @@
 #include "common/wire/messages/consumer_protocol_assignment.h"
 #include "common/wire/messages/describe_cluster.h"
 #include "common/wire/messages/describe_groups.h"
+#include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/describe_topic_partitions.h"
 #include "common/wire/messages/fetch.h"
 #include "common/wire/messages/list_groups.h"
@@ -18,8 +19,10 @@
 #include "common/wire/messages/list_partition_reassignments.h"
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "console/base/clock.h"
 #include "console/client/response_limits.h"
 #include "console/core/model/derive.h"
+#include "console/core/poller/responses/links.h"
 #include "console/core/poller/responses/list_offsets_builder.h"
 #include "console/core/poller/responses/responses.h"
 #include "console/core/snapshot/broker_status.h"
@@ -774,6 +777,26 @@ static void test_record_at_committed_offset(void **state)
     bytes_free(&data);
 }
 
+static void test_link_ages_become_times(UNUSED void **state)
+{
+    enum { UPTIME_MS = 3600000, AGE_MS = 5000 };
+    struct model *m = new_fixture();
+    struct describe_links_response_link links[] = {
+        {.peer_id = 2, .state = LINK_REFUSED, .age_ms = AGE_MS},
+        {.peer_id = 9, .state = LINK_UNKNOWN, .age_ms = -1}};
+    struct describe_links_response r = {.node_id = 1, .uptime_ms = UPTIME_MS, .links = {links, 2}};
+    apply_link_nodes(m, NULL, 0);
+    int64_t before_ms = clock_ms();
+    apply_links(m, 1, &r);
+    int64_t after_ms = clock_ms();
+    const struct link_report *report = links_find_report(m, 1);
+    assert_in_range(report->started_ms, before_ms - UPTIME_MS, after_ms - UPTIME_MS);
+    assert_int_equal(report->problem_count, 2);
+    assert_in_range(report->problems[0].probed_ms, before_ms - AGE_MS, after_ms - AGE_MS);
+    assert_int_equal(report->problems[1].probed_ms, 0);
+    model_unref(m);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -801,6 +824,7 @@ TEST_MAIN()
         cmocka_unit_test(test_consumer_protocol_groups),
         cmocka_unit_test(test_group_authorization_error),
         cmocka_unit_test(test_list_offsets_grouped_by_broker),
+        cmocka_unit_test(test_link_ages_become_times),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
