@@ -247,6 +247,7 @@ static void query_topics(struct action_query *q, const struct action_spec *spec,
                 .hold_ms = m->parts[MODEL_HEALING].is_unsupported ? 0 : MODEL_UNKNOWN};
         }
     }
+    apply_sort_topics(queried);
     const char *name = arena_printf(&q->arena, "%d", broker);
     admin_describe_configs(
         action_query_admin(q, read_page, arena_dup(&q->arena, &pages, sizeof pages)),

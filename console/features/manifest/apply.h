@@ -80,6 +80,8 @@ struct apply_row {
 
 /* Returns true if --prune covers the object `name` of a section that the file has. */
 bool apply_prunes(const struct apply_spec *s, int section, const char *name);
+/* Sorts the topics by name, for apply_find_topic(). A snapshot has its internal topics last. */
+void apply_sort_topics(struct apply_queried *queried);
 /* Returns NULL if the query has not read the topic. */
 struct apply_topic *apply_find_topic(const struct apply_queried *queried, const char *name);
 

@@ -39,6 +39,11 @@ bool apply_prunes(const struct apply_spec *s, int section, const char *name)
 
 DEFINE_ORDER(compare_topics, struct apply_topic, strcmp(a->name, b->name))
 
+void apply_sort_topics(struct apply_queried *queried)
+{
+    ARRAY_SORT(queried->topics, queried->topic_count, compare_topics);
+}
+
 struct apply_topic *apply_find_topic(const struct apply_queried *queried, const char *name)
 {
     struct apply_topic key = {.name = name};

@@ -190,6 +190,15 @@ def test_pruning(nodes):
         assert nodes.count('p.read') == 30
 
 
+def test_an_internal_topic_hides_no_other_topic():
+    """A snapshot lists __consumer_offsets after orders, although its name sorts first."""
+    node = Nodes(1, 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', software=SOFTWARE).start()
+    file = {'topics': [topic('orders')]}
+    node.apply(file)
+    node.ask_coordinator('billing', lambda c: not any(c.commit_offsets('billing', 'orders', {0: 0}).values()))
+    node.apply(file, '--prune', '--dry-run')
+
+
 def test_a_remaining_difference_is_a_failure(nodes):
     nodes.apply({'topics': [topic('busy')]})
     nodes.kcat('-P', '-t', 'busy', data=(b'x' * 100000 + b'\n') * 300)
