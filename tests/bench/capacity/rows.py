@@ -1,4 +1,29 @@
-"""The shapes of traffic in broker/docs/sizing.md, and their targets. The functions have the form of those in cloud/rows.py."""
+"""The shapes of traffic in common/docs/sizing.md, and their targets. The functions have the form of those in cloud/rows.py.
+
+- waiting-consumers (1 node): 1,000 one-record batches a second go to 200 partitions. At first no consumer reads them;
+  then five consumers each follow all partitions; then they do so with `fetch.min.bytes` of 1 MiB and a wait of 500
+  ms.
+- small-batches (3 nodes): As in `secured`.
+- single-records (3 nodes): 300 producers send one record per request to 96 partitions, first alone and then with five
+  groups that follow.
+- large-batches (3 nodes): 12 producers write batches of 16 kB, and then of 256 kB, to 48 partitions, each first alone
+  and then with five groups.
+- share-queue (1 node): 20, 200 and 1,000 share consumers of one partition each acquire and accept one record at a
+  time. They ask for at most 4 KiB: with the default of 50 MiB, Kafka took 0.25 s of CPU time per record.
+- export (1 node): The console and kcat print 300,000 records, without TLS. The CPU time is the client's.
+- backlog (1 node): kcat reads 300 MB in 16 kB batches from six partitions without TLS, 2.5 s after they were written,
+  and then twice more.
+- many-connections (3 nodes): As `single-records` without groups, with 6,000 producers.
+- many-partitions (3 nodes): 60 producers put one record for each of ten of 6,000 partitions into a request.
+- idle-consumers (1 node): 2,000 consumers log in one by one. Each then waits on four idle partitions, for 500 ms per
+  request.
+- commits (3 nodes): 1,000 groups commit four offsets per request.
+- transactions (1 node): 200 producers commit transactions of one record to each of two partitions.
+
+Small records have 200 B, and consumers that follow a log use fetch sessions. The rate that fills the event loop is
+the units of work per CPU second of the loops, with three network threads. With three nodes, it is what each node
+leads while it follows twice as much.
+"""
 import base64
 import os
 import random

@@ -1,4 +1,24 @@
-"""The workloads and their targets. A row's function starts a cluster, and yields {figure: value} for each run."""
+"""The workloads and their targets. A row's function starts a cluster, and yields {figure: value} for each run.
+
+- distance (3 nodes): The round trip between brokers is 30 ms, the clients are next to the leader, and
+  `num.replica.fetchers` is 4. One producer pauses for 6 ms after each acknowledgement; 50 send 500 records/s in
+  total; 24 send 100 kB batches at full speed.
+- distance-packets (3 nodes): The same over delayed packets instead of a proxy.
+- device-waits (3 nodes): Each device request takes 50 ms, so the median latency counts the requests that an
+  acknowledgement waits for in sequence.
+- cloud-disk (1 node): 16 kB batches go to 300 partitions, at 10, then 30, then 50 MB/s. The device has a latency of 1
+  ms, and admits 3,000 requests/s and 125 MB/s.
+- write-cpu (3 nodes): 300 producers send one 100 B record per request to 96 partitions. Then 300 groups commit four
+  offsets per request.
+- fetch-cpu (1 node): 200 consumers each follow four of 32 partitions, which receive 2,000 records/s.
+- cold-reads (1 node): 16 consumers each read a partition that is not in the page cache. Each device request takes 20
+  ms.
+
+The proxy of `distance` hides TCP windows. In distance-packets, each node has a network namespace, the MTU is 9,000,
+and the congestion control is the host's. A modelled disk takes requests of at most 256 KiB. The CPU rows keep their
+data in $TMPDIR, use three network threads, and sum the times of the nodes. If a producer falls behind its rate, the
+delay counts as latency.
+"""
 import functools
 import statistics
 import time

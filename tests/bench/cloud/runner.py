@@ -1,4 +1,15 @@
-"""Parses the options of `cloud`, `secured` and `capacity`, and runs their rows on each system."""
+"""Parses the options of `cloud`, `secured` and `capacity`, and runs their rows on each system.
+
+Barnabas and the baseline take turns, each time on a new cluster. Kafka runs afterwards. Its warm-up lasts until its
+compilers take less than a tenth of the CPU time, or reaches --warm-up. The other systems are:
+
+- barnabas-nosync, which has Kafka's flush.messages, and runs and counts like Kafka;
+- kafka-sync, which syncs every write;
+- kafka-autotuned, which leaves the sizes of the socket buffers to the kernel, as Barnabas does.
+
+A failed run sets the exit status to 1, and a missed target does not. A --baseline program needs its console in
+../console, as in a build directory.
+"""
 import argparse
 import os
 import platform

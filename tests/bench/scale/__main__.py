@@ -1,4 +1,8 @@
-"""Measures how the cost of creating topics, failing over, restarting and monitoring grows with the number of partitions."""
+"""Measures how the cost of creating topics, failing over, restarting and monitoring grows with the number of partitions.
+
+Each run adds to samples.jsonl in build/bench/scale, and the tables show the medians of all its samples. Remove that
+directory after changing the code.
+"""
 import argparse
 import contextlib
 import json

@@ -1,4 +1,26 @@
-"""The rows of the benchmark. Each takes a Run and a cluster, and adds its results to the dictionary `values`."""
+"""The rows of the benchmark. Each takes a Run and a cluster, and adds its results to the dictionary `values`.
+
+- create: Topics of 100 partitions are created, ten per request, until every node reports them.
+- scrape: One node serves `/metrics`.
+- console: The console shows the overview of the idle cluster for 60 refreshes, which include its periodic requests
+  and recordings.
+- failover: A node other than the active controller is killed, until both survivors report a live leader for every
+  partition.
+- restart: That node starts again, until all ISRs are full.
+- shutdown: A node that leads a third of the partitions gets SIGTERM, until its leaderships have moved and it has
+  exited.
+- first-write: Every partition gets one record. Kafka creates its files in `create` instead, so compare the sum of
+  both rows.
+- recovery: All logs are written, and then only 1 % for six seconds. A node is killed, and timed from its start until
+  it is in the ISRs of that 1 %.
+- recovery-alone: The same on a single node, until that 1 % has acknowledged a record.
+- controller: The active controller of 30 nodes and 10,000 partitions is killed, until all nodes follow the new one.
+- old-data: librdkafka consumes cached records from one node, at once and again after more than two seconds.
+
+The rows up to first-write share three nodes with their data in /dev/shm, where 100,000 written partitions take 6 GB.
+CPU time is that of all nodes until they are quiet again, and RSS is that of the largest node. Another producer sends
+100 records/s with acks=all to three partitions.
+"""
 import contextlib
 import fcntl
 import glob

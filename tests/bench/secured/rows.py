@@ -1,4 +1,24 @@
-"""The workloads of a secured cluster, and their targets. The functions have the form of those in cloud/rows.py."""
+"""The workloads of a secured cluster, and their targets. The functions have the form of those in cloud/rows.py.
+
+- crash (1 node): A node with 1 GB in eight partitions is killed 8 s after its last write, and starts without its
+  segments in the page cache. It saves recovery points every 2 s.
+- restart (1 node): A node with 10 GB in 20 active segments is killed after 6 s at 100 MB/s. Its log directory, but
+  not its program, is dropped from the page cache. It is timed from its start until each partition has acknowledged
+  and returned a new record.
+- metadata (1 node): Eight clients list 50 topics of 100 partitions.
+- quiet-partitions (1 node): Each of 2,000 partitions gets a 200 B record every 2 s, on the device of `cloud-disk`.
+- idle-fetch (1 node): 800 consumers log in one by one. Each then waits on 20 idle partitions, for 500 ms per request
+  and without a fetch session.
+- small-batches (3 nodes): 210 producers put one 200 B record for each of ten of 600 partitions into a request.
+- replay (1 node): Three consumers repeatedly read 200 MB from the page cache.
+- rebuild (2 nodes): A reassignment copies 600 MB, which are not in the page cache, to the second node.
+- cloud-cpu (1 node): 50 MB/s go to 300 partitions, on the device of `cloud-disk`.
+- bulk (3 nodes): 24 producers write to 48 partitions at full speed.
+
+Batches have 16 kB unless the row says otherwise. The certificate has a P-256 key, the controllers use plaintext, and
+the scrubber is off. Kafka's JVM is new after each kill, as in production. quiet-partitions counts for 120 s, which is
+a multiple of every checkpoint period.
+"""
 import os
 import signal
 import statistics

@@ -1,4 +1,8 @@
-"""Provides the file systems that the rows run on, and a program that competes with the broker for them."""
+"""Provides the file systems that the rows run on, and a program that competes with the broker for them.
+
+Rows that sync run on images of 1 GiB with the default layout of mkfs. The backing file has no holes and is written
+with direct I/O. The loop device adds to the time of every write, also to the floor's.
+"""
 import contextlib
 import glob
 import itertools

@@ -1,4 +1,9 @@
-"""The workloads that run on Barnabas, Apache Kafka and the floor, with librdkafka as the client unless stated."""
+"""The workloads that run on Barnabas, Apache Kafka and the floor, with librdkafka as the client unless stated.
+
+The commit-* rows use a bare client, which sends librdkafka's requests, encoded in advance, from one thread. The java
+row uses Kafka's producer with random keys, and its latency includes the default linger.ms of 5. The other program in
+commit-16-busy never syncs; in commit-16-write-back it starts the write-back itself.
+"""
 import contextlib
 import dataclasses
 import os
