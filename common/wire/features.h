@@ -1,5 +1,5 @@
 /* The feature levels that Barnabas supports (KIP-584, KIP-1022). To add one, see
- * broker/docs/following-kafka.md. Source: MetadataVersion and Feature in Kafka 4.4.0. */
+ * .github/EXTENDING.md. Source: MetadataVersion and Feature in Kafka 4.4.0. */
 #pragma once
 
 #include "common/wire/wire.h"

@@ -1,11 +1,48 @@
-"""Reads schema/*.msg (the notation is in schema/README.md). Standard library only."""
+"""Reads schema/*.msg. Standard library only.
+
+Each file defines one API or one record type in every version, and generate.py turns it into a header such as
+messages/fetch.h in the build directory. A comment begins with #.
+
+    request fetch_request versions 4-18 flexible 12- key 1
+      replica_id int32 0-14 default -1
+      topics []topic 0-
+        topic string 0-12 ignorable
+
+A RANGE of versions is `3` (only 3), `3-5`, `3-` (3 and later) or `none`.
+
+A message starts in the first column: KIND NAME versions RANGE [flexible RANGE] [key N] [kafka Name].
+
+- KIND is `request`, `response`, `metadata` (a record of the metadata log), `coordinator-key`, `coordinator-value`,
+  `remote-metadata` (a record of __remote_log_metadata), or `data` for anything else.
+- `versions` are those that the file describes. Of an API, the programs use only those in api_versions.txt.
+- `flexible` are the versions with the flexible encoding (KIP-482), and `key` is the API key or the record's type.
+
+A field is indented by two spaces for each level: NAME TYPE RANGE [OPTIONS]. TYPE is bool, int8, int16, uint16, int32,
+uint32, int64, float64, string, bytes, records, uuid or the name of a struct, and []TYPE is an array. A struct's
+fields are listed below the first field of that type, or below a line `struct NAME` at the first level. Struct names
+are short and singular: `topic` above becomes struct fetch_request_topic. The options are:
+
+- `null RANGE`: the field may be null. A nullable struct is a pointer in C. Its marker byte for null is -1, or 0 in a
+  tagged field.
+- `tag N RANGE`: it is a tagged field.
+- `default VALUE`: the value of an absent field, which may be `null`. Otherwise that is 0, false or empty.
+- `ignorable`: it is omitted in versions that lack it. Otherwise a value other than the default fails to encode.
+- `enum 0-N`: the known values of an int8 in a response. Any other value is decoded as 0, which means "unknown".
+  Requests and stored records keep their values, and their readers check them.
+- `flexible none`: its length has the non-compact encoding even in flexible versions.
+- `kafka Name`: Kafka's name for it, if that is not NAME in CamelCase.
+
+Tags from 10000 and API keys from 20000 belong to Barnabas. Apache Kafka skips a tag that it does not know, and
+ApiVersions lists a private API only if the client's software name is `barnabas`. A comment marks a retired tag, whose
+number is never used again in that struct.
+"""
 
 PRIMITIVES = ('bool', 'int8', 'int16', 'uint16', 'int32', 'uint32', 'int64', 'float64', 'string',
               'bytes', 'records', 'uuid')
 KINDS = ('request', 'response', 'metadata', 'data', 'coordinator-key', 'coordinator-value', 'remote-metadata')
 LAST = 32767  # the upper bound of an open-ended version range
 NONE = (1, 0)
-FIRST_PRIVATE_TAG = 10000  # see schema/README.md
+FIRST_PRIVATE_TAG = 10000
 FIRST_PRIVATE_KEY = 20000
 
 

@@ -1,4 +1,4 @@
-/* The stored tables, and the codec of their rows. broker/docs/stored-tables.md gives the formats,
+/* The stored tables, and the codec of their rows. broker/log/FORMAT.md gives the formats,
  * and broker/metadata/stored_tables.h keeps the rows in the metadata log. Any thread. */
 #pragma once
 

@@ -1,7 +1,7 @@
 /* Encoding and decoding of the Kafka protocol.
  *
  * Each message has a C struct and a field table, both generated from schema/NAME.msg into
- * "common/wire/messages/NAME.h". schema/README.md describes the notation. One encoder and one
+ * "common/wire/messages/NAME.h". schema.py describes the notation. One encoder and one
  * decoder interpret the tables for all versions, including flexible ones (KIP-482).
  *
  * The message fetch_request is `struct fetch_request`, and its nested type topic is `struct

@@ -1,4 +1,4 @@
-/* The clients section of DescribeStatistics, as broker/docs/statistics-api.md defines it. */
+/* The clients section of DescribeStatistics, as describe_statistics.msg defines it. */
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/alter_client_quotas.h"

@@ -1,5 +1,5 @@
-/* Tests DescribeStatistics against the rules in broker/docs/statistics-api.md. The simulator checks
- * that no change goes unmarked (tests/sim/checkers/statistics.c). */
+/* Tests DescribeStatistics against the rules in describe_statistics.msg. The simulator checks that
+ * no change goes unmarked (tests/sim/checkers/statistics.c). */
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"

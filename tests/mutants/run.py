@@ -18,7 +18,7 @@ check, and --scenarios runs nothing else.
 
 NAME.mutant starts with the check that must fail, "# sim: OPTIONS" or "# test: PROGRAM...". The second line is a comment that
 states the rule that the mutant breaks. A test mutant must have a line "# guards: WHAT", which repeats the first cell of a row in
-broker/docs/what-destroys-data.md. One or more edits follow: a line "--- PATH", then lines that start with " " (context),
+tests/mutants/what-destroys-data.md. One or more edits follow: a line "--- PATH", then lines that start with " " (context),
 "-" (removed) or "+" (added). An edit must match exactly one place. Matching ignores layout, comments and the text of strings, so
 rewording does not break a mutant.
 """
@@ -46,7 +46,7 @@ HINT = re.compile(r'^(\S+) (\d+) (.*)$', re.MULTILINE)
 NAMED_MUTANT = re.compile(r'^Mutant: (\S+)$', re.MULTILINE)
 SCENARIO_PROGRAM = 'test_scenarios'
 GUARDS = re.compile(r'\n# guards: (.*)')
-DESTRUCTIVE_OPERATIONS_PAGE = 'broker/docs/what-destroys-data.md'
+DESTRUCTIVE_OPERATIONS_PAGE = 'tests/mutants/what-destroys-data.md'
 SEEDS = 1500
 SAMPLE_SEEDS = 8
 ROUND_SEEDS = [8, 64, 256]  # The limits of the first rounds of --record.

@@ -19,7 +19,7 @@ PROJECT = {
         endforeach()''',
     'broker/rule.h': 'enum { LIMIT = 100 };\nint holds(int n);\n',
     'broker/rule.c': '#include "broker/rule.h"\nint holds(int n) { return n != 2 && n < /* a comment */ LIMIT; }\n',
-    'broker/docs/what-destroys-data.md': '# What destroys data\n\n| What | Where |\n|---|---|\n| **Logs** | |\n| A tail | `rule.c` |\n'
+    'tests/mutants/what-destroys-data.md': '# What destroys data\n\n| What | Where |\n|---|---|\n| **Logs** | |\n| A tail | `rule.c` |\n'
                                          '\n## Other\n\n| A head | `rule.c` |\n',
     'broker/unused.c': 'int unused;\n',
     'sim.c': r'''

@@ -1,4 +1,12 @@
-/* The broker section of DescribeStatistics: version, traffic, latencies and log directories. */
+/* The broker section of DescribeStatistics: version, traffic, latencies and log directories.
+ *
+ * Its `numbers` are the metrics that metric_table.h marks with ALSO_API or API_ONLY. A metric
+ * that needs a pass over partitions, groups or clients cannot be among them. The traffic omits
+ * the console's own fetches: those with the client id "barnabas", by a user with Describe on the
+ * cluster. Quotas, the metrics and the clients section count them.
+ *
+ * The node checks its conditions every five seconds, and visits at most 4,096 replicas each
+ * time. A broker with 100,000 may thus need two minutes to find a single affected one. */
 #include "broker/api/admin/history.h"
 #include "broker/api/handlers.h"
 #include "broker/api/large_request.h"

@@ -1,5 +1,10 @@
 /* The clients section of DescribeStatistics. It is filled in one step, so that its counters add up;
- * the sizes of the two tables bound that step. */
+ * the sizes of the two tables bound that step.
+ *
+ * A client is a user, a host and a client id, so its short-lived connections add up. The
+ * requests of a SASL login are not counted, and the partitions of other nodes are not listed.
+ * The tables keep the 2,048 busiest clients, and the 8,192 busiest pairs of client and
+ * partition. */
 #include "broker/api/large_request.h"
 #include "broker/api/statistics/sections.h"
 #include "common/wire/kafka_error.h"

@@ -1,11 +1,20 @@
-/* DescribeStatistics, a private API for the console (broker/docs/statistics-api.md).
+/* DescribeStatistics, a private API for the console. Its schema describes each field.
  *
  * Happy path: the handler fills the requested sections in slices, and stops when the response is
  * full. The cursor that it returns records where to continue, and what the client has seen.
  *
  * Failure modes: offsets whose coordinator is not confirmed in time are reported, but not listed as
  * confirmed. A cursor of another process, or a malformed one, lists everything again. So does the
- * first pass after an ACL change, because the client may now see other objects. */
+ * first pass after an ACL change, because the client may now see other objects.
+ *
+ * The broker keeps nothing for a caller. Values are current and counters are cumulative, so
+ * after a lost response the caller sends its previous cursor again. A group is never split
+ * between responses. Objects that the caller may not describe are omitted, and no denial is
+ * logged. The section of metrics needs Alter on the cluster.
+ *
+ * A controller listener serves all sections but partitions, groups, deliveries and mirrors. With
+ * the private API Relay, a broker passes this request to any voter, even without a quorum, and
+ * the voter authorizes the original client. */
 #include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/metadata/security_entries.h"

@@ -1,4 +1,13 @@
-/* The groups section of DescribeStatistics, which the group coordinator fills. */
+/* The groups section of DescribeStatistics, which the group coordinator fills.
+ *
+ * Before a pass, the coordinator waits for at most a second for the followers to confirm its
+ * leadership. The groups of unconfirmed partitions are reported too, and the console marks them.
+ *
+ * A group's activity is sent when it or the membership has changed, and not with each commit. It
+ * has the last 8 departures, 8 other triggers of rebalances, and up to 256 awaited members. A
+ * new coordinator reads from the log when the group got its first member and lost its last one.
+ * It reports each such run of the last four hours as a departure without a member, so that the
+ * console still recognizes a periodic job. */
 #include "broker/api/access.h"
 #include "broker/api/api.h"
 #include "broker/api/statistics/sections.h"

@@ -1,4 +1,7 @@
-/* The mirrors section of DescribeStatistics: a summary of each mirror topic's reports. */
+/* The mirrors section of DescribeStatistics: a summary of each mirror topic's reports.
+ *
+ * It lists 10,000 topics, and as many again that have a problem. The groups section omits the
+ * reports themselves. */
 #include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
 

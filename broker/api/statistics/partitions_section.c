@@ -1,4 +1,7 @@
-/* The partitions section of DescribeStatistics: the local replicas that have changed. */
+/* The partitions section of DescribeStatistics: the local replicas that have changed.
+ *
+ * A follower's lag in records is the leader's log end offset minus its last fetch offset. Its
+ * lag in time counts from when it last had the whole log. */
 #include "broker/api/handlers.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/backup/backup.h"

@@ -1,5 +1,5 @@
 /* Decides which restore points a partition's backup history keeps. These functions do no I/O, and
- * may run on any thread. schema/backup_description.msg explains the fields, and README.md the
+ * may run on any thread. schema/backup_description.msg explains the fields, and ../README.md the
  * objects. Times are Unix times. */
 #pragma once
 

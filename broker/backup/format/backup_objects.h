@@ -1,5 +1,5 @@
-/* Writes and reads the descriptions from which a cluster can be restored. README.md describes the
- * keys, and common/wire/schema/backup_description.msg the content.
+/* Writes and reads the descriptions from which a cluster can be restored. broker/log/FORMAT.md
+ * describes the keys, and common/wire/schema/backup_description.msg the content.
  *
  * The functions that take a call block, so only jobs may call them. They return the errors of
  * broker/env/object_store.h, and `text` names the object. A denied read gives the result of

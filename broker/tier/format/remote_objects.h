@@ -1,5 +1,5 @@
 /* Copies, reads and deletes the objects of remote segments, in the layout of Aiven's
- * tiered-storage-for-apache-kafka 1.x. README.md describes the layout.
+ * tiered-storage-for-apache-kafka 1.x. broker/log/FORMAT.md describes the layout.
  *
  * The functions that take a struct remote_call block, so only jobs may call them. The module keeps
  * no state, and any number of jobs may use it at once. The functions return the errors of

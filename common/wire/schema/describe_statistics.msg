@@ -1,5 +1,5 @@
 # A private API: the receiving broker's statistics, and the partitions and groups that changed since
-# the caller's cursor. Counters are cumulative. broker/docs/statistics-api.md has the rules.
+# the caller's cursor. Counters are cumulative. broker/api/statistics has the handler.
 #
 # Sections, as bits: 1 broker, 2 partitions, 4 groups, 8 clients, 16 deliveries, 32 mirrors.
 # A pass is a series of calls that ends with has_more = false. It reports, once each, all objects that

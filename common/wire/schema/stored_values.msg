@@ -1,5 +1,5 @@
 # The values of the stored tables. common/wire/stored_rows.h says which table has which, and
-# broker/docs/stored-tables.md how to change one. Times are Unix times.
+# broker/log/FORMAT.md how to change one. Times are Unix times.
 
 data stored_number versions 0 flexible 0- key 20006
   number int64 0-

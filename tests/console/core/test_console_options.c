@@ -265,7 +265,7 @@ static void test_an_action_owns_its_parameters(UNUSED void **state)
 static void test_each_verb_is_defined_once(UNUSED void **state)
 {
     LOCAL_BYTES(guide);
-    assert_int_equal(file_read_into(NULL, SOURCE_DIR "/console/docs/extending.md", &guide, NULL),
+    assert_int_equal(file_read_into(NULL, SOURCE_DIR "/.github/EXTENDING.md", &guide, NULL),
                      ERR_NONE);
     bytes_append(&guide, "", 1);
     char *verbs = strstr((char *)guide.data, "| Verbs | Meanings |");
@@ -284,7 +284,7 @@ static void test_each_verb_is_defined_once(UNUSED void **state)
         }
         const char *found = strstr(verbs, word);
         if (found == NULL || strstr(found + 1, word) != NULL) {
-            fail_msg("console/docs/extending.md must define the verb of %s once", c->name);
+            fail_msg(".github/EXTENDING.md must define the verb of %s once", c->name);
         }
     }
 }
