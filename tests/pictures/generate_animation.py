@@ -1,9 +1,9 @@
 """Records the tour's animation: a broker fails and returns, and the operator moves a partition's leader back to it.
 
-The script starts three brokers and the demo's clients, drives the console in tmux, and replaces screenshots/failover.svg. Before
+The script starts three brokers and the demo's clients, drives the console in tmux, and replaces common/docs/screenshots/failover.svg. Before
 the failure, it also replaces the two pictures of the overview. It takes about seven minutes and needs tmux and kcat.
 
-    BARNABAS_BUILD=build/release python3 -m console.docs.generate_animation
+    BARNABAS_BUILD=build/release python3 -m tests.pictures.generate_animation
 """
 import contextlib
 import os
@@ -13,7 +13,7 @@ import sys
 import time
 from pathlib import Path
 
-from console.docs import terminal_svg
+from tests.pictures import terminal_svg
 from tests.support.cluster import Cluster
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
@@ -92,9 +92,9 @@ def main():
         time.sleep(WARM_UP_S)
         for name, terminal in overviews.items():
             picture = terminal_svg.render(terminal.styled_screen(), *OVERVIEWS[name])
-            (ROOT / 'console/docs/screenshots' / (name + '.svg')).write_text(picture, encoding='utf-8')
+            (ROOT / 'common/docs/screenshots' / (name + '.svg')).write_text(picture, encoding='utf-8')
         record(cluster, recorder)
-    (ROOT / 'console/docs/screenshots/failover.svg').write_text(terminal_svg.animate(recorder.frames, COLUMNS, ROWS + 2), encoding='utf-8')
+    (ROOT / 'common/docs/screenshots/failover.svg').write_text(terminal_svg.animate(recorder.frames, COLUMNS, ROWS + 2), encoding='utf-8')
 
 
 if __name__ == '__main__':

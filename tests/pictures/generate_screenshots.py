@@ -4,7 +4,7 @@ The script starts the realistic cluster of the console's tests, tours the consol
 It takes about seven minutes and needs tmux and kcat. It writes one SVG file for each picture. If rsvg-convert is installed, it
 also writes PNG contact sheets, named sheet-SIZE-NUMBER.png.
 
-    BARNABAS_BUILD=build/release python3 -m console.docs.generate_screenshots
+    BARNABAS_BUILD=build/release python3 -m tests.pictures.generate_screenshots
 """
 import argparse
 import contextlib
@@ -16,11 +16,11 @@ import subprocess
 import time
 from pathlib import Path
 
-from console.docs import terminal_svg
 from tests.console.mock_registry import MockRegistry
+from tests.pictures import terminal_svg
 from tests.support.cluster import wait_for
 from tests.support.mock_connect import SINK, SOURCE, MockConnect
-from tests.support.programs import BARNABAS
+from tests.support.programs import BARNABAS, ROOT
 from tests.support.realistic_cluster_fixture import GROUPS, HOT_CLIENT, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
 from tests.support.tmux_driver import Terminal
 
@@ -193,7 +193,7 @@ def write_contact_sheets(folder, scenes):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('folder', type=Path, help='where to write the pictures')
-    parser.add_argument('--publish', action='store_true', help='replace the pictures in the README and the guide')
+    parser.add_argument('--publish', action='store_true', help='replace the pictures in the README and the manual')
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
     os.environ.update(LC_ALL='C.UTF-8', NO_COLOR='')
@@ -204,7 +204,7 @@ def main():
         write_contact_sheets(options.folder, tour.scenes)
     if options.publish:
         for name in PUBLISHED:
-            shutil.copy(options.folder / (name + '.svg'), Path(__file__).with_name('screenshots'))
+            shutil.copy(options.folder / (name + '.svg'), ROOT / 'common/docs/screenshots')
 
 
 if __name__ == '__main__':
