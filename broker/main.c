@@ -8,6 +8,7 @@
 #include "broker/configuration.h"
 #include "broker/env/audit.h"
 #include "broker/log/append/batch_validator.h"
+#include "broker/metrics/metric_reference.h"
 #include "broker/monitoring.h"
 #include "broker/os/block_statistics.h"
 #include "broker/os/log_output.h"
@@ -241,6 +242,13 @@ static void print_man(const struct broker_settings *settings)
     fwrite(page.data, 1, page.size, stdout);
 }
 
+static void print_metrics()
+{
+    LOCAL_BYTES(page);
+    metric_reference_append(&page);
+    fwrite(page.data, 1, page.size, stdout);
+}
+
 static void print_settings(const struct broker_settings *settings)
 {
     printf("settings are valid: node %d, %zu listener%s, data in", settings->node_id,
@@ -267,9 +275,11 @@ static int with_settings(struct os *os, struct logger *logger, const struct opti
     int code = BROKER_EXIT_OK;
     if (settings == NULL) {
         code = BROKER_EXIT_USAGE;
-    } else if (options->help_settings) {
+    } else if (options->help_page == HELP_SETTINGS) {
         broker_settings_help(settings, print_line, NULL);
-    } else if (options->help_man) {
+    } else if (options->help_page == HELP_METRICS) {
+        print_metrics();
+    } else if (options->help_page == HELP_MAN) {
         print_man(settings);
     } else if (options->print_config) {
         print_config(settings);
@@ -436,7 +446,7 @@ int main(int argc, char **argv)
         printf("barnabasd %s\n", version_string());
         return BROKER_EXIT_OK;
     }
-    if (options.help && !options.help_settings && !options.help_man) {
+    if (options.help && options.help_page == HELP_USAGE) {
         options_help(options.command);
         return BROKER_EXIT_OK;
     }

@@ -62,8 +62,9 @@ static const struct option_row server_options[] = {
      .help = "print TEXT once the node serves requests"},
     {"--verbose", NULL, STORE(verbose), .help = "log DEBUG messages"},
     {"--version", NULL, STORE(version), .help = "print the version and exit"},
-    {"--help", "settings|man", OPT_HELP, .letter = 'h',
-     .help = "print this help, the list of settings or the manual page, and exit"},
+    {"--help", "PAGE", OPT_HELP, .letter = 'h',
+     .help = "print this help and exit; --help=settings, --help=metrics and --help=man print the "
+             "settings, the metrics and the manual page"},
     {0},
 };
 
@@ -263,14 +264,19 @@ static enum err parse_max_bytes(struct options *out, const char *value, struct e
 
 static enum err choose_help(struct options *out, const char *value, struct err_text *text)
 {
-    out->help = true;
-    out->help_settings = value != NULL && strcmp(value, "settings") == 0;
-    out->help_man = value != NULL && strcmp(value, "man") == 0;
-    if (value != NULL && !out->help_settings && !out->help_man) {
+    static const char *const names[] = {
+        [HELP_SETTINGS] = "settings", [HELP_METRICS] = "metrics", [HELP_MAN] = "man"};
+    int page = value == NULL ? HELP_USAGE
+                             : FIND_INDEX(i, ARRAY_LENGTH(names),
+                                          i != HELP_USAGE && strcmp(value, names[i]) == 0);
+    if (page < 0) {
         return ERR_FAIL(text, ERR_INVALID,
-                        "--help=%.80s: unknown help topic; use --help=settings or --help=man",
+                        "--help=%.80s: unknown help topic; use --help=settings, --help=metrics or "
+                        "--help=man",
                         value);
     }
+    out->help = true;
+    out->help_page = (enum help_page)page;
     return ERR_NONE;
 }
 
@@ -589,7 +595,7 @@ void options_man(struct bytes *to)
         man_term(to, exits[i].code, exits[i].meaning);
     }
     man_heading(to, "SEE ALSO");
-    man_text(to, "barnabas(1)");
+    man_text(to, "barnabas(1), and the manual in share/doc/barnabasd, which begins with README.md");
     man_heading(to, "SETTINGS");
     man_text(to, "Settings have the same names and meanings as in Apache Kafka. The section names "
                  "of an INI file are ignored. Each setting is listed with its default, "

@@ -48,8 +48,7 @@ struct options {
     bool print_config;
     bool version;
     bool help;
-    bool help_settings; /* --help=settings */
-    bool help_man;      /* --help=man */
+    enum help_page { HELP_USAGE, HELP_SETTINGS, HELP_METRICS, HELP_MAN } help_page;
     bool verbose;
 };
 

@@ -33,8 +33,8 @@ module(console_change_journal FOLDERS core/change_journal USES console_engine ol
 module(console_executor FOLDERS core/executor USES console_change_journal LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_views FOLDERS core/views USES console_change_journal console_term)
 module(console_ui FOLDERS core/ui USES console_change_journal console_views)
-module(console_app FOLDERS core/app core/app/interactive core/app/output USES console_ui console_executor console_recording old_formats
-  LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
+module(console_app FOLDERS core/app core/app/interactive core/app/output core/app/reference
+  USES console_ui console_executor console_recording old_formats LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
 add_subdirectory(features)
 

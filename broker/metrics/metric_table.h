@@ -1,5 +1,5 @@
 /* The definitions of all metrics. The endpoint, the numbers of the statistics API and
- * docs/metrics.md are generated from this table.
+ * `barnabasd --help=metrics` are generated from this table.
  *
  * A name that begins with kafka_ must be one that Kafka's exporters produce; see
  * tests/integration/kafka_metric_names.txt. Our own names follow the Prometheus conventions. */

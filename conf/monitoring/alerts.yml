@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: >-
             No node of {{ $labels.job }} responds to scrapes.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclusterdown
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasclusterdown
 
       - alert: BarnabasOfflinePartitions
         expr: |
@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.job }} has {{ $value }} partition(s) without a leader.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasofflinepartitions
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasofflinepartitions
 
       - alert: BarnabasLeaderCannotWrite
         expr: |
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has a hung or full disk, and still leads partitions.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleadercannotwrite
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasleadercannotwrite
 
       - alert: BarnabasUnderMinIsr
         expr: |
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} rejects writes to {{ $value }} partition(s).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderminisr
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasunderminisr
 
       - alert: BarnabasNoActiveController
         expr: |
@@ -53,7 +53,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.job }} has no active controller.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnoactivecontroller
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasnoactivecontroller
 
       - alert: BarnabasReplicaConflict
         expr: |
@@ -62,7 +62,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has committed records that a partition's leader lacks.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicaconflict
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasreplicaconflict
 
       - alert: BarnabasUnrepairableDamage
         expr: |
@@ -73,7 +73,7 @@ groups:
           summary: >-
             {{ $labels.instance }} cannot read or repair offsets {{ $labels.first_offset }} to {{ $labels.last_offset }} of
             {{ $labels.topic }}-{{ $labels.partition }} ({{ $labels.state }}).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunrepairabledamage
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasunrepairabledamage
 
       - alert: BarnabasLeaderRecoveryStalled
         expr: |
@@ -84,7 +84,7 @@ groups:
           summary: >-
             {{ $labels.instance }} does not serve {{ $value }} partition(s) until it has read the other replicas or the object
             store.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleaderrecoverystalled
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasleaderrecoverystalled
 
       - alert: BarnabasStorageOffline
         expr: |
@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has an offline log directory or replica.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasstorageoffline
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasstorageoffline
 
       - alert: BarnabasBrokerFenced
         expr: |
@@ -104,7 +104,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.job }} has {{ $value }} fenced broker(s).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbrokerfenced
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasbrokerfenced
 
       - alert: BarnabasNodeNotReady
         expr: |
@@ -114,7 +114,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} is running but not ready.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodenotready
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasnodenotready
 
       - alert: BarnabasNodeDown
         expr: |
@@ -124,7 +124,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} does not respond to scrapes.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasnodedown
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasnodedown
 
       - alert: BarnabasMetadataLagging
         expr: |
@@ -135,7 +135,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} is more than two minutes behind the metadata log.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmetadatalagging
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasmetadatalagging
 
       - alert: BarnabasDiskFull
         expr: |
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.path }} on {{ $labels.instance }} is full.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskfull
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasdiskfull
 
       - alert: BarnabasEventLoopDelayed
         expr: |
@@ -155,7 +155,7 @@ groups:
         annotations:
           summary: >-
             The event loop of {{ $labels.instance }} is delayed by {{ $value | humanizeDuration }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaseventloopdelayed
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabaseventloopdelayed
 
       - alert: BarnabasDiskHung
         expr: |
@@ -164,7 +164,7 @@ groups:
         annotations:
           summary: >-
             The disk of {{ $labels.path }} on {{ $labels.instance }} has stopped responding.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskhung
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasdiskhung
 
       - alert: BarnabasSlowFsync
         expr: |
@@ -174,7 +174,7 @@ groups:
         annotations:
           summary: >-
             1% of the syncs on {{ $labels.instance }} take over {{ $value | humanizeDuration }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasslowfsync
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasslowfsync
 
       - alert: BarnabasReplicationLinkDown
         expr: |
@@ -184,7 +184,7 @@ groups:
         annotations:
           summary: >-
             Broker {{ $labels.peer }} is running, but cannot fetch from {{ $labels.instance }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicationlinkdown
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasreplicationlinkdown
 
       - alert: BarnabasLinkDown
         expr: |
@@ -194,7 +194,7 @@ groups:
         annotations:
           summary: >-
             {{ $value }} nodes cannot connect to {{ $labels.role }} {{ $labels.peer }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaslinkdown
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabaslinkdown
 
       - alert: BarnabasUnderReplicated
         expr: |
@@ -204,7 +204,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} leads {{ $value }} under-replicated partition(s).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunderreplicated
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasunderreplicated
 
       - alert: BarnabasDamageRepairing
         expr: |
@@ -213,7 +213,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} is repairing {{ $value }} damaged range(s).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdamagerepairing
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasdamagerepairing
 
       - alert: BarnabasVoterLagging
         expr: |
@@ -224,7 +224,7 @@ groups:
         annotations:
           summary: >-
             The metadata log of voter {{ $labels.instance }} is over a minute behind.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasvoterlagging
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasvoterlagging
 
       - alert: BarnabasCertificateExpiring
         expr: |
@@ -235,7 +235,7 @@ groups:
         annotations:
           summary: >-
             A certificate of listener {{ $labels.listener }} on {{ $labels.instance }} is near its expiry.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascertificateexpiring
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabascertificateexpiring
 
       - alert: BarnabasDiskSpaceLow
         expr: |
@@ -245,7 +245,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free or reclaimable space.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskspacelow
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasdiskspacelow
 
       - alert: BarnabasRemoteStorageFailing
         expr: |
@@ -255,7 +255,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} cannot use tiered storage (component: {{ $labels.component }}).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotestoragefailing
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasremotestoragefailing
 
       - alert: BarnabasTieringFailing
         expr: |
@@ -265,7 +265,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} cannot copy or delete the segments of {{ $value }} partition(s) of {{ $labels.topic }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastieringfailing
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabastieringfailing
 
       - alert: BarnabasBackupOverdue
         expr: |
@@ -275,7 +275,7 @@ groups:
         annotations:
           summary: >-
             {{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} miss their backup target.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackupoverdue
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasbackupoverdue
 
       - alert: BarnabasBackupUnverified
         expr: |
@@ -285,7 +285,7 @@ groups:
         annotations:
           summary: >-
             The backup of {{ $value }} partition(s) of {{ $labels.topic }} is damaged, or {{ $labels.instance }} cannot check it.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackupunverified
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasbackupunverified
 
       - alert: BarnabasBackupHasLostRecords
         expr: |
@@ -296,7 +296,7 @@ groups:
           summary: >-
             {{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} have lost records that their backup still
             has.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackuphaslostrecords
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasbackuphaslostrecords
 
       - alert: BarnabasHangingTransaction
         expr: |
@@ -308,7 +308,7 @@ groups:
         annotations:
           summary: >-
             A transaction has blocked {{ $labels.topic }}-{{ $labels.partition }} for 20 minutes.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabashangingtransaction
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabashangingtransaction
 
       - alert: BarnabasUncleanElection
         expr: |
@@ -317,7 +317,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} elected a leader that may lack acknowledged records.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasuncleanelection
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasuncleanelection
 
       - alert: BarnabasRecordsLost
         expr: |
@@ -326,7 +326,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} reports lost records.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrecordslost
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasrecordslost
 
       - alert: BarnabasSecondCluster
         expr: |
@@ -336,7 +336,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} may lead a second cluster.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassecondcluster
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabassecondcluster
 
       - alert: BarnabasAddressShared
         expr: |
@@ -346,7 +346,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} advertises the same address as another broker.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasaddressshared
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasaddressshared
 
       - alert: BarnabasRestartWouldFail
         expr: |
@@ -356,7 +356,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} would fail after a restart.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrestartwouldfail
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasrestartwouldfail
 
       - alert: BarnabasCertificateNotLoaded
         expr: |
@@ -366,7 +366,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has refused its new TLS files.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascertificatenotloaded
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabascertificatenotloaded
 
       - alert: BarnabasTwoVoters
         expr: |
@@ -377,7 +377,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.job }} has only two voters, which tolerate no failure.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastwovoters
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabastwovoters
 
       - alert: BarnabasWaitingForDiskSpace
         expr: |
@@ -387,7 +387,7 @@ groups:
         annotations:
           summary: >-
             A move or a restore waits for space in {{ $labels.path }} on {{ $labels.instance }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaswaitingfordiskspace
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabaswaitingfordiskspace
 
       - alert: BarnabasClockInDoubt
         expr: |
@@ -397,7 +397,7 @@ groups:
         annotations:
           summary: >-
             The clock of {{ $labels.instance }} has jumped or disagrees with the other nodes.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclockindoubt
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasclockindoubt
 
       - alert: BarnabasClockUnconfirmed
         expr: |
@@ -407,7 +407,7 @@ groups:
         annotations:
           summary: >-
             The time of {{ $labels.instance }} has leapt, and data will expire by it.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclockunconfirmed
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasclockunconfirmed
 
       - alert: BarnabasClientMemoryExhausted
         expr: |
@@ -418,7 +418,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} rejects or disconnects clients that use too much memory.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclientmemoryexhausted
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasclientmemoryexhausted
 
       - alert: BarnabasSharedLimitExhausted
         expr: |
@@ -428,7 +428,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} keeps refusing clients because of a shared limit.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharedlimitexhausted
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabassharedlimitexhausted
 
       - alert: BarnabasWritesFailing
         expr: |
@@ -438,7 +438,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} cannot store the records of some producers.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaswritesfailing
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabaswritesfailing
 
       - alert: BarnabasUnexplainedData
         expr: |
@@ -448,7 +448,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has data in {{ $labels.path }} that the metadata cannot explain.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunexplaineddata
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasunexplaineddata
 
       - alert: BarnabasEventLoopFull
         expr: |
@@ -458,7 +458,7 @@ groups:
         annotations:
           summary: >-
             The event loop of {{ $labels.instance }} stays nearly full.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabaseventloopfull
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabaseventloopfull
 
       - alert: BarnabasDiskAtLimit
         expr: |
@@ -468,7 +468,7 @@ groups:
         annotations:
           summary: >-
             The disk of {{ $labels.path }} on {{ $labels.instance }} is at its limit.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskatlimit
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasdiskatlimit
 
       - alert: BarnabasFileDescriptorsLow
         expr: |
@@ -478,7 +478,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasfiledescriptorslow
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasfiledescriptorslow
 
       - alert: BarnabasTopicMemoryLow
         expr: |
@@ -488,7 +488,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for topics.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastopicmemorylow
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabastopicmemorylow
 
       - alert: BarnabasRemoteReadsFailing
         expr: |
@@ -499,7 +499,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} cannot read some remote segments.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotereadsfailing
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasremotereadsfailing
 
       - alert: BarnabasDeadLettersDropped
         expr: |
@@ -509,7 +509,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} archives a share group's records without writing their dead letters.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdeadlettersdropped
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasdeadlettersdropped
 
       - alert: BarnabasAuditLinesLost
         expr: |
@@ -518,7 +518,7 @@ groups:
         annotations:
           summary: >-
             The log of {{ $labels.instance }} lacks audit lines.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasauditlineslost
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasauditlineslost
 
       - alert: BarnabasScrubStalled
         expr: |
@@ -528,7 +528,7 @@ groups:
         annotations:
           summary: >-
             The scrubber of {{ $labels.path }} on {{ $labels.instance }} makes no progress.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasscrubstalled
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasscrubstalled
 
       - alert: BarnabasCompactionWaiting
         expr: |
@@ -538,7 +538,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} keeps expired tombstones in {{ $value }} partition(s) for a replica that is behind.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascompactionwaiting
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabascompactionwaiting
 
       - alert: BarnabasCompactionStalled
         expr: |
@@ -548,7 +548,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} does not compact {{ $value }} partition(s) in {{ $labels.path }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabascompactionstalled
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabascompactionstalled
 
       - alert: BarnabasMirrorSilent
         expr: |
@@ -558,7 +558,7 @@ groups:
         annotations:
           summary: >-
             No mirror reports on {{ $value }} mirror topic(s).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmirrorsilent
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasmirrorsilent
 
       - alert: BarnabasMirrorStopped
         expr: |
@@ -568,7 +568,7 @@ groups:
         annotations:
           summary: >-
             The mirror has stopped partitions of {{ $value }} topic(s).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmirrorstopped
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasmirrorstopped
 
       - alert: BarnabasMirrorRetrying
         expr: |
@@ -578,7 +578,7 @@ groups:
         annotations:
           summary: >-
             The mirror of {{ $value }} topic(s) keeps failing.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmirrorretrying
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasmirrorretrying
 
       - alert: BarnabasMirrorIncomplete
         expr: |
@@ -588,7 +588,7 @@ groups:
         annotations:
           summary: >-
             {{ $value }} mirror topic(s) lack something that their source has.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmirrorincomplete
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasmirrorincomplete
 
       - alert: BarnabasMirrorBehind
         expr: |
@@ -598,7 +598,7 @@ groups:
         annotations:
           summary: >-
             {{ $value }} mirror topic(s) are more than 5 minutes behind their source.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasmirrorbehind
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasmirrorbehind
 
       - alert: BarnabasSelfHealingBlocked
         expr: |
@@ -608,7 +608,7 @@ groups:
         annotations:
           summary: >-
             Self-healing cannot continue ({{ $labels.trigger }}).
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasselfhealingblocked
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasselfhealingblocked
 
       - alert: BarnabasRebuildProposed
         expr: |
@@ -618,7 +618,7 @@ groups:
         annotations:
           summary: >-
             The rebuild of lost replicas waits for an operator.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrebuildproposed
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasrebuildproposed
 
       - alert: BarnabasGroupStalled
         expr: |
@@ -630,7 +630,7 @@ groups:
         annotations:
           summary: >-
             Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasgroupstalled
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasgroupstalled
 
       - alert: BarnabasShareGroupDiscards
         expr: |
@@ -642,7 +642,7 @@ groups:
         annotations:
           summary: >-
             Share group {{ $labels.group }} discards records at its delivery limit.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharegroupdiscards
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabassharegroupdiscards
 
       - alert: BarnabasShareGroupRejects
         expr: |
@@ -654,7 +654,7 @@ groups:
         annotations:
           summary: >-
             Share group {{ $labels.group }} rejects most of its records.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharegrouprejects
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabassharegrouprejects
 
       - alert: BarnabasShareLocksExpire
         expr: |
@@ -666,7 +666,7 @@ groups:
         annotations:
           summary: >-
             The workers of share group {{ $labels.group }} are slower than their locks.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabassharelocksexpire
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabassharelocksexpire
 
       - alert: BarnabasAuthenticationFailures
         expr: |
@@ -676,7 +676,7 @@ groups:
         annotations:
           summary: >-
             Clients keep failing to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasauthenticationfailures
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasauthenticationfailures
 
       - alert: BarnabasLeadersNotPreferred
         expr: |
@@ -686,7 +686,7 @@ groups:
         annotations:
           summary: >-
             {{ $value }} partition(s) of {{ $labels.job }} lack their preferred leader.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleadersnotpreferred
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasleadersnotpreferred
 
       - alert: BarnabasReassignmentRunning
         expr: |
@@ -696,7 +696,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} leads {{ $value }} partition(s) that are moving.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreassignmentrunning
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasreassignmentrunning
 
       - alert: BarnabasDamageFound
         expr: |
@@ -705,4 +705,4 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has found damaged data on its disk.
-          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdamagefound
+          runbook: /usr/share/doc/barnabasd/alerts.md#barnabasdamagefound

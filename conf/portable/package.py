@@ -107,10 +107,7 @@ def make_tree(build, staging, architecture, version):
     packages = tree.add_bill_of_materials(version)
     copy(HERE / 'install', tree.root / 'libexec/barnabasd/install')
     for name in 'README.md', 'CHANGELOG.md', 'LICENSE':
-        text = (HERE.parents[1] / name).read_bytes()
-        for source, installed in (b'](broker/docs/', b'](share/doc/barnabasd/'), (b'](console/docs/', b'](share/doc/barnabas/'):
-            text = text.replace(source, installed)
-        (tree.root / name).write_bytes(text)
+        (tree.root / name).write_bytes((HERE.parents[1] / name).read_bytes().replace(b'](common/docs/', b'](share/doc/barnabas/'))
     (tree.root / 'VERSION').write_text(version + '\n')
     run('chmod', '-R', 'u+w,go=rX,a-s', tree.root)
     return tree.root, packages

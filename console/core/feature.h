@@ -38,6 +38,7 @@ struct feature {
     const struct feature_polling *polling;           /* poller/responses/polling.h */
     const struct health_condition *conditions;       /* health/health_conditions.h */
     const struct feature_consequences *consequences; /* engine/consequences.h */
+    const struct json_section *json_sections;        /* app/reference/json_reference.h */
 
     /* Its screens. */
     const struct view_ops *const *views;            /* views/view.h */

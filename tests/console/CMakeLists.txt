@@ -10,8 +10,7 @@ set_tests_properties(console_terminal PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
 
 # The C tests of a feature are in its folder, and go with it.
 set(folders all_features client core features/*)
-add_compile_definitions(SOURCE_DIR="${PROJECT_SOURCE_DIR}" GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/core/golden"
-  JSON_REFERENCE="${PROJECT_SOURCE_DIR}/console/docs/json.md")
+add_compile_definitions(SOURCE_DIR="${PROJECT_SOURCE_DIR}" GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/core/golden")
 set(console console_features console_headless)
 
 # Some tests replace the admin client with a fake. The command table links the real client too, so the first definition must win.

@@ -1,5 +1,6 @@
 """Runs the files in conf/monitoring on Debian's Prometheus against three brokers."""
 import contextlib
+import functools
 import glob
 import json
 import os
@@ -21,15 +22,13 @@ from tests.support.certificates import Authority
 from tests.support.cluster import Broker, Cluster, free_ports, read, wait_for
 from tests.support.kafka_client import Conn
 from tests.support.metrics_fixture import Endpoint, commit, set_quota, users_setting
-from tests.support.programs import BARNABAS, need
+from tests.support.programs import BARNABAS, BARNABASD, need
 from tests.support.record_batch_builder import batch
 
 pytestmark = pytest.mark.slow
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
 ALERTS, ALIASES, DASHBOARD = (ROOT + '/conf/monitoring/' + name for name in ('alerts.yml', 'aliases.yml', 'dashboard.json'))
 ALERT_NAMES = re.findall(r'alert: Barnabas(\w+)', read(ALERTS))
-DOCUMENTED = {name: set(re.findall(r'\w+', labels))
-              for name, labels in re.findall(r'(?m)^\| `(\w+)` \| \w+ \|(.*?)\|', read(ROOT + '/broker/docs/metrics.md'))}
 PUBLIC_SELECTORS = re.findall(r'(?m)^\w.*', read(ROOT + '/tests/integration/public_metric_selectors.txt'))
 AFTER_A_CRASH = {'NodeDown', 'BrokerFenced', 'UnderReplicated', 'UnderMinIsr', 'OfflinePartitions'}
 DEPENDING_ON_THE_HOST = {'DiskSpaceLow', 'SlowFsync', 'EventLoopDelayed'}
@@ -110,6 +109,13 @@ REDUCED_FAULTS = {
     'HangingTransaction': {'barnabas_partition_hanging_transaction{topic="t",partition="0"}': ('_', '1+0')},
     'TieringFailing': {'barnabas_tiering_failing_partitions{topic="(others)"}': ('_', '9+0')},
 }
+
+
+@functools.cache
+def read_documented():
+    """Returns the labels of each metric in the reference."""
+    page = subprocess.check_output([BARNABASD, '--help=metrics'], text=True)
+    return {name: set(re.findall(r'\w+', labels)) for name, labels in re.findall(r'(?m)^\| `(\w+)` \| \w+ \|(.*?)\|', page)}
 
 
 def setUpModule():
@@ -224,9 +230,9 @@ class Prometheus(unittest.TestCase):
                      'barnabas_consumergroup_stalled_partitions', 'barnabas_partition_hanging_transaction', 'barnabas_backup_overdue_partitions',
                      'barnabas_backup_unverified_partitions', 'barnabas_backup_loss_partitions', 'barnabas_log_dir_at_limit',
                      'barnabas_consumergroup_offsets_unconfirmed',
-                     *(name for name in DOCUMENTED if name.startswith('barnabas_mirror_'))):
-            served[name] = DOCUMENTED[name]
-        self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
+                     *(name for name in read_documented() if name.startswith('barnabas_mirror_'))):
+            served[name] = read_documented()[name]
+        self.assertEqual({name: served.get(name) for name in read_documented()}, read_documented())
 
     def check_levels(self, conn, endpoint):
         """During a failure, each level keeps the series that the rules read, and `reduced` those of the dashboard."""
@@ -315,7 +321,7 @@ class Prometheus(unittest.TestCase):
         subprocess.run(['promtool', 'check', 'rules', ALERTS, ALIASES], check=True)
         self.assertEqual(set(FAULTS) | AFTER_A_CRASH, set(ALERT_NAMES))
         for name in re.findall(r'\b(?:kafka|process|barnabas)_\w+', read(ALERTS)):
-            self.assertIn(name.removesuffix('_bucket'), DOCUMENTED)
+            self.assertIn(name.removesuffix('_bucket'), read_documented())
         causes = {'LeaderCannotWrite': 'DiskHung'}
         tests = [{'name': alert, 'interval': '1m',
                   'input_series': [{'series': name, 'values': values[faulty] + 'x30'} for name, values in series.items()],
@@ -333,9 +339,9 @@ class Prometheus(unittest.TestCase):
         subprocess.run(['promtool', 'test', 'rules', self.write('tests.yml', json.dumps({'rule_files': [ALERTS], 'tests': tests}))], check=True)
 
     def test_runbook(self):
-        runbook = read(ROOT + '/broker/docs/monitoring.md')
+        runbook = subprocess.check_output([BARNABAS, '--help=alerts'], text=True)
         self.assertEqual(re.findall(r'### Barnabas(\w+)', runbook), ALERT_NAMES)
-        self.assertEqual(re.findall(r'monitoring.md#barnabas(\w+)', read(ALERTS)), [name.lower() for name in ALERT_NAMES])
+        self.assertEqual(re.findall(r'alerts\.md#barnabas(\w+)', read(ALERTS)), [name.lower() for name in ALERT_NAMES])
         for noun, verb in re.findall(r'`barnabas ([a-z-]+) ([a-z-]+)', runbook):
             usage = subprocess.run([BARNABAS, noun, '--help'], capture_output=True, text=True, check=True).stdout
             self.assertRegex(usage, r'(?m)^  (%s )?%s\s' % (noun, verb))

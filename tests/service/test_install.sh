@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs into a temporary prefix and checks the programs, example config, man pages, completions and units.
+# Installs into a temporary prefix and checks the programs, example config, man pages, manual, completions and units.
 set -u
 BUILD=$1
 command -v systemd-analyze >/dev/null || { echo 'SKIP: systemd-analyze is not installed'; exit 77; }
@@ -22,6 +22,18 @@ done
 "$ROOT/bin/barnabasd" --help=settings | grep -o '^[a-z][a-z.]* =' | while read -r name _; do
     grep -q "^\.B $name = " "$ROOT/share/man/man8/barnabasd.8" || fail "barnabasd.8 does not document $name"
 done || exit 1
+SOURCES=$(dirname "$0")/../..
+for docs in "$ROOT"/share/doc/barnabas{,d}; do
+    diff -r -x alerts.md -x json-fields.md -x metrics.md "$SOURCES/common/docs" "$docs" || fail "$docs is not the whole manual"
+    "$ROOT/bin/barnabas" --help=alerts | cmp - "$docs/alerts.md" || fail "$docs lacks the alerts"
+    "$ROOT/bin/barnabas" --help=json | cmp - "$docs/json-fields.md" || fail "$docs lacks the JSON fields"
+    "$ROOT/bin/barnabasd" --help=metrics | cmp - "$docs/metrics.md" || fail "$docs lacks the metrics"
+done
+runbooks=$(sed -n 's/^ *runbook: //p' "$ROOT/share/barnabas/monitoring/alerts.yml")
+[ -n "$runbooks" ] || fail 'the alerts have no runbook links'
+while IFS='#' read -r page anchor; do
+    [[ $page == "$ROOT"/* ]] && grep -qix "### $anchor" "$page" || fail "an alert links to $page#$anchor, which is not installed"
+done <<<"$runbooks"
 [ -f "$ROOT/lib/sysusers.d/barnabas.conf" ] || fail 'no sysusers.d file'
 
 for name in $(sed -nE 's/^#([a-z.]+) = .*/\1/p' "$ROOT/share/barnabas/broker.ini"); do

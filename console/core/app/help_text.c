@@ -4,6 +4,8 @@
 #include "console/core/app/command_table.h"
 #include "console/core/app/commands.h"
 #include "console/core/app/options.h"
+#include "console/core/app/reference/alert_reference.h"
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/snapshot/parts.h"
 
 static const char *help_of(const struct parameter *row)
@@ -213,15 +215,17 @@ void help_print(const struct options *o, FILE *to)
 
 int help_run(const struct options *o)
 {
-    struct bytes page = {0};
-    if (o->man) {
-        help_append_manual(&page);
-        fwrite(page.data, 1, page.size, stdout);
-        bytes_free(&page);
-    } else {
+    static void (*const append_page[])(struct bytes *to) = {[HELP_MAN] = help_append_manual,
+                                                            [HELP_JSON] = json_reference_append,
+                                                            [HELP_ALERTS] = alert_reference_append};
+    if (o->help_page == HELP_USAGE) {
         help_print(o, stdout);
+    } else {
+        LOCAL_BYTES(page);
+        append_page[o->help_page](&page);
+        fwrite(page.data, 1, page.size, stdout);
     }
-    return fflush(stdout) == 0 ? 0 : 1;
+    return fflush(stdout) == 0 && !ferror(stdout) ? 0 : 1;
 }
 
 /* Documents the APIs and ACLs that each screen needs. */
@@ -386,5 +390,5 @@ void help_append_manual(struct bytes *to)
     man_term(to, "XDG_CONFIG_HOME", "base directory of barnabas/console.ini (default: ~/.config)");
     man_files(to);
     man_heading(to, "SEE ALSO");
-    man_text(to, "barnabasd(8)");
+    man_text(to, "barnabasd(8), and the manual in share/doc/barnabas, which begins with README.md");
 }

@@ -55,7 +55,7 @@ struct options {
 
     bool version;
     bool help;
-    bool man; /* Print the help as a manual page. */
+    enum help_page { HELP_USAGE, HELP_MAN, HELP_JSON, HELP_ALERTS } help_page;
 };
 
 /* Parses the command line. Strings in `out` point into `argv` or `arena`. On failure, returns

@@ -54,10 +54,16 @@ static const char *parse_interval(void *member, const char *value)
 
 static const char *parse_help(void *options, const char *value)
 {
+    static const char *const names[] = {
+        [HELP_USAGE] = "", [HELP_MAN] = "man", [HELP_JSON] = "json", [HELP_ALERTS] = "alerts"};
     struct options *o = options;
+    int page = FIND_INDEX(i, ARRAY_LENGTH(names), str_equal(value, names[i]));
+    if (page < 0) {
+        return "man, json or alerts";
+    }
     o->help = true;
-    o->man = strcmp(value, "man") == 0;
-    return value[0] == '\0' || o->man ? nullptr : "--help or --help=man";
+    o->help_page = (enum help_page)page;
+    return nullptr;
 }
 
 /* Kafka's tools take a plain number of bytes. */
@@ -144,7 +150,7 @@ const struct parameter options_general[] = {
      .parse = parse_confirm, .at_prompt = true},
     {"format", 0, "table|json|csv|raw",
      "the output format (default: table). CSV has plain numbers without units, raw has only the "
-     "values of committed records, and JSON is described in console/docs/json.md",
+     "values of committed records, and --help=json lists the JSON fields",
      STORED_IN(struct options, format), .parse = parse_format},
     {"timeout", 0, "SECONDS",
      "how long to wait for the cluster; a slow broker gets a quarter of it (default: 5)",
@@ -153,8 +159,10 @@ const struct parameter options_general[] = {
      STORED_IN(struct options, interval_ms), .parse = parse_interval},
     {"version", 0, nullptr, "print the version and exit", STORED_IN(struct options, version),
      .is_general = true, .position = 910},
-    {"help", 'h', "[=man]", "print help, or the manual page, and exit", .parse = parse_help,
-     .is_general = true},
+    {"help", 'h', "[=man|json|alerts]",
+     "print help and exit; or print the manual page, the JSON fields of all commands, or the "
+     "health conditions and the alerts' runbook",
+     .parse = parse_help, .is_general = true},
     {"new-password-file", 0, "FILE", "read the password to set from the first line of FILE",
      STORED_IN(struct options, new_password_file), .position = 980},
     {.name = nullptr},

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
@@ -62,6 +63,18 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"backup describe", "An array with one object for each topic that is not internal.",
+     .view = &view_backups},
+    {"backup list",
+     "An array of topics. The source and the problems are printed on standard error.",
+     .fields = &catalog_topic_fields},
+    {"backup list with names or --verify", "An array of partitions.",
+     .fields = &catalog_partition_fields},
+    {"backup list --points", "An array of restore points.", .fields = &catalog_point_fields},
+    {},
+};
+
 const struct feature feature_backups = {
     .nouns = NOUNS({"backup", "restoring topics", .position = 140}),
     .commands = commands,
@@ -78,4 +91,5 @@ const struct feature feature_backups = {
     .menu = menu,
     .extensions = VIEW_EXTENSIONS(&backups_in_topics),
     .bundle = BUNDLE_LISTINGS({"backups.json", "backup describe", true}),
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
@@ -63,6 +64,24 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"broker list",
+     "An array.\n\n"
+     "Rates, latencies and `response_us` need two polls, so they are `null` with `--sample 0`. On "
+     "Apache Kafka, the values from `version` on are `null`, except for `response_us` and "
+     "`bytes_in_per_second`.",
+     .view = &view_brokers},
+    {"broker list --dirs", "An array.", .view = &view_log_dirs},
+    {"The replicas of a log directory",
+     "An array, which the console exports from the list of the replicas in one directory.",
+     .view = &view_dir_replicas},
+    {"cluster describe --links",
+     "An array with one object for each link. If the list is hidden or cannot be read, the exit "
+     "status is 3.",
+     .view = &view_links},
+    {},
+};
+
 const struct feature feature_brokers = {
     .nouns = NOUNS({"broker", "maintenance and disks", "describe --leaders", .position = 40}),
     .commands = commands,
@@ -80,4 +99,5 @@ const struct feature feature_brokers = {
     .bundle = BUNDLE_LISTINGS({"links.json", "cluster describe --links", true},
                               {"brokers.json", "broker list", false},
                               {"log-dirs.json", "broker list --dirs", false}),
+    .json_sections = json_sections,
 };

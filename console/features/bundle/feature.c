@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/features/bundle/commands.h"
@@ -10,6 +11,15 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"cluster bundle",
+     .text = "The archive's `index.json`: an object with `console_version`, `time_ms`, `complete` "
+             "and `files`. That maps each part's name to its `state` (`complete`, `incomplete`, "
+             "`missing` or `unsupported`), its `command` or `null`, and its `messages`."},
+    {},
+};
+
 const struct feature feature_bundle = {
     .commands = commands,
+    .json_sections = json_sections,
 };

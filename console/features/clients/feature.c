@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
@@ -39,6 +40,19 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"client list",
+     "An object with `clients` (the busiest first), `omitted_per_second` (the traffic of clients "
+     "that are not listed) and `incomplete` (why some brokers' clients are unknown, or `null`). If "
+     "no broker reports clients, as on Apache Kafka, `clients` lists the members of consumer "
+     "groups. The command observes the cluster for two seconds, and exits with 3 if it lacks "
+     "Describe on the cluster.",
+     .fields = &client_fields},
+    {"client list --failures", "An array with the recent failures on each broker.",
+     .view = &view_client_failures},
+    {},
+};
+
 const struct feature feature_clients = {
     .nouns = NOUNS({"client", "traffic and failures", .position = 60}),
     .commands = commands,
@@ -49,4 +63,5 @@ const struct feature feature_clients = {
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"clients.json", "client list", true},
                               {"client-failures.json", "client list --failures", true}),
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/command_completion.h"
@@ -91,6 +92,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"connector list", "An array of connectors. `connector describe` prints one of them.",
+     .view = &view_connectors},
+    {"connector describe --offsets", "An array.", .view = &view_connector_offsets},
+    {"connector list --plugins", "An array.", .view = &view_connector_plugins},
+    {},
+};
+
 const struct feature feature_connect = {
     .nouns = NOUNS({"connector", "Kafka Connect", .position = 120}),
     .commands = commands,
@@ -117,4 +126,5 @@ const struct feature feature_connect = {
         &(const struct key_help){INPUT_OFFSET,
                                  "reset the offsets of a group or connector, or seek in records"},
     .mask_prompt = connect_mask_prompt,
+    .json_sections = json_sections,
 };

@@ -1,4 +1,5 @@
 #include "console/core/app/options.h"
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/text/command.h"
@@ -141,6 +142,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"group list",
+     "An array. `group describe` and its forms `--members`, `--tasks` and `--topology` select one "
+     "group. `members` and `offsets` are `null` if the coordinator did not return them.",
+     .view = &view_groups},
+    {},
+};
+
 const struct feature feature_groups = {
     .nouns = NOUNS({"group", "lag and offsets", .position = 30}),
     .commands = commands,
@@ -159,4 +168,5 @@ const struct feature feature_groups = {
     .menu = menu,
     .task = &mute_group_task,
     .bundle = BUNDLE_LISTINGS({"groups.json", "group list", false}),
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
@@ -46,6 +47,13 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"healing describe",
+     "An object. The CSV has one row for each goal. On Apache Kafka, `state` is `unsupported`.",
+     .fields = &healing_fields},
+    {},
+};
+
 const struct feature feature_healing = {
     .nouns = NOUNS({"healing", "automatic replica moves", .position = 160}),
     .commands = commands,
@@ -58,4 +66,5 @@ const struct feature feature_healing = {
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"healing.json", "healing describe", true}),
     .conditions = healing_conditions,
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/features/migration/commands.h"
@@ -10,6 +11,16 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"cluster check --migration",
+     .text =
+         "An object with `status` (`ready`, `warning`, `unchecked` or `blocker`) and `findings`, "
+         "most severe first. Each finding has a `severity` (one of the last three values), a "
+         "`problem`, a `remedy` and `objects`, an array of names such as `\"topic orders\"`."},
+    {},
+};
+
 const struct feature feature_migration = {
     .commands = commands,
+    .json_sections = json_sections,
 };

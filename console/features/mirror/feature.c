@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
@@ -69,6 +70,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"mirror list",
+     "An array with one object for each mirror topic. The exit status is 3 if no broker has "
+     "reported their states.",
+     .section = &section_mirrors},
+    {},
+};
+
 const struct feature feature_mirror = {
     .nouns = NOUNS({"mirror", "copies of other clusters", .position = 150}),
     .commands = commands,
@@ -78,4 +87,5 @@ const struct feature feature_mirror = {
     .conditions = mirror_conditions,
     .menu = menu,
     .extensions = VIEW_EXTENSIONS(&mirror_in_topics, &mirror_in_partitions),
+    .json_sections = json_sections,
 };

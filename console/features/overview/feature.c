@@ -1,7 +1,9 @@
 #include "console/core/app/commands.h"
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
+#include "console/core/text/summary_fields.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
@@ -133,6 +135,37 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"cluster describe",
+     "An object. `cluster check`, `broker check` and `group check` print only `cluster_id`, "
+     "`verdict`, `causes`, `reasons`, `taken_ms` and a one-line `summary`. `verdict` and `summary` "
+     "are about the checked object.",
+     .fields = &cluster_fields},
+    {"cluster describe --events",
+     "An array of [events](console.md#events-and-incidents). The newest incident is first, and the "
+     "events of one incident are in the order of time.",
+     .view = &view_events},
+    {"cluster describe --id",
+     .text = "An object, `{cluster_id}`. It takes no snapshot and needs no rights on the cluster, "
+             "so it suits health checks. It waits up to `--timeout` for a broker, and exits with 1 "
+             "if the login fails."},
+    {"topic list --names", .text = "An array of `{topic}`. It suits health checks in the same way "
+                                   "as `cluster describe --id`."},
+    {"broker list --apis",
+     .text = "An array of `{broker, api, key, min, max, address, rack}`, where `min` and `max` are "
+             "versions. A broker that does not respond has one row without an API. The command "
+             "suits health checks in the same way as `cluster describe --id`."},
+    {"cluster list",
+     .text = "An array with one element per cluster in `console.ini`.\n\n"
+             "| Field | Meaning |\n"
+             "|---|---|\n"
+             "| `context`, `bootstrap_servers` | The context's name and address |\n"
+             "| `reachable` | False if the cluster did not respond |\n"
+             "| `verdict` | As in [cluster describe](#cluster-describe); `null` without data |\n"
+             "| `problem` | The most severe finding, or the connection error |"},
+    {},
+};
+
 const struct feature feature_overview = {
     .nouns = NOUNS({"cluster", "health and balance", .position = 10}),
     .commands = commands,
@@ -147,4 +180,5 @@ const struct feature feature_overview = {
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"check.json", "cluster check", false},
                               {"events.json", "cluster describe --events --from 30d", true}),
+    .json_sections = json_sections,
 };

@@ -1,4 +1,5 @@
 #include "console/core/app/options.h"
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/dir_contents.h"
@@ -237,6 +238,31 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"partition list",
+     "An array. `topic describe` and `broker describe` print the same elements. With Kafka "
+     "Connect, `topic describe` adds `connectors`, which maps each connector of the topic to "
+     "`source` or `sink`, and is `null` if some may be missing.\n\n"
+     "A Barnabas leader reports its followers' offsets. On Apache Kafka, followers are sampled "
+     "after the leader, so concurrent writes never count as lag, and a follower's `end_offset` can "
+     "exceed the leader's.\n\n"
+     "If a follower does not respond, its lag is based on its last known offset. While it is in "
+     "the ISR, that lag is an upper bound, unless no other follower can be holding back the high "
+     "watermark.",
+     .view = &view_partitions},
+    {"partition list --reassignments", "An array with one element per partition being reassigned.",
+     .view = &view_reassignments},
+    {"partition list --damage",
+     "An array with one element for each damaged range of each replica. The exit status is 3 if a "
+     "broker is down, runs Apache Kafka or has more ranges than it lists.",
+     .view = &view_damage},
+    {"cluster describe --leaders",
+     "An array with one object for each leader, and one for each of its followers, the worst "
+     "first. If the list is hidden or cannot be read, the exit status is 3.",
+     .view = &view_leaders},
+    {},
+};
+
 const struct feature feature_partitions = {
     .nouns = NOUNS({"partition", "leaders and replicas", .position = 50}),
     .commands = commands,
@@ -267,4 +293,5 @@ const struct feature feature_partitions = {
                               {"reassignments.json", "partition list --reassignments", false},
                               {"damage.json", "partition list --damage", true}),
     .conditions = partitions_conditions,
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
@@ -31,6 +32,11 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"quorum describe", "An object.", .fields = &quorum_fields},
+    {},
+};
+
 const struct feature feature_quorum = {
     .nouns = NOUNS({"quorum", "the controllers", .position = 170}),
     .commands = commands,
@@ -40,4 +46,5 @@ const struct feature feature_quorum = {
     .subtabs = SUBTABS({"Cluster", 10, "Quorum", .view = &view_quorum}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"quorum.json", "quorum describe", false}),
+    .json_sections = json_sections,
 };

@@ -1,4 +1,5 @@
 #include "console/core/app/commands.h"
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
@@ -136,6 +137,61 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"topic tail and topic consume",
+     .text =
+         "`topic tail TOPIC[-PARTITION] [earliest|latest|OFFSET|-N|TIME]` prints an array of all "
+         "records from that position; the default is the last 100 records. `topic consume` prints "
+         "the same objects one per line, without markers. Both exit with 1, and list the gaps on "
+         "standard error, if part of the range was not read.\n\n"
+         "| Field | Meaning |\n"
+         "|---|---|\n"
+         "| `partition`, `offset`, `timestamp_ms`, `compression` | The record's position and "
+         "timestamp, and its batch's codec |\n"
+         "| `topic` | Present if several topics or a pattern were given; `topic produce` ignores "
+         "it |\n"
+         "| `transaction` | `committed`, `aborted`, `uncommitted`, or `null` outside a transaction "
+         "|\n"
+         "| `key`, `value` | Text. For binary data the field is `null`, and `key_hex` or "
+         "`value_hex` holds the bytes |\n"
+         "| `key_decoded`, `value_decoded` | Present and `true` if the text was decoded with a "
+         "schema, which `--no-decode` prevents |\n"
+         "| `key_schema_id`, `value_schema_id` | Present if the text is JSON that was decoded and "
+         "the record names its schema; for a GUID, `key_schema_guid` or `value_schema_guid` |\n"
+         "| `key_approximate`, `value_approximate` | Present and `true` if encoding the text would "
+         "give another value. The record's JSON has a bare `NaN` or `Infinity`, or its Protobuf "
+         "has a string that is not UTF-8, a `Decimal` with a precision, a `Value` that is empty or "
+         "not finite, or undeclared fields in a map entry or a well-known type. |\n"
+         "| `key_original_hex`, `value_original_hex` | Present if the text is approximate: the "
+         "record's bytes, which `topic produce` writes instead. It refuses an edited text, or "
+         "another schema, unless `key_approximate` or `value_approximate` is removed |\n"
+         "| `key_type`, `value_type` | Present if the decoded data has a named type: the full name "
+         "of an Avro record or of the branch of a top-level union, a Protobuf message, or the "
+         "`title` of a JSON Schema |\n"
+         "| `key_prefix_hex`, `value_prefix_hex` | Present if the text was decoded: the bytes "
+         "before the data, with which `topic produce` encodes it again. In its input, `key_schema` "
+         "and `value_schema` override them, like the options |\n"
+         "| `value_bytes` | Size of the value |\n"
+         "| `headers` | An array of `{key, value}` |\n"
+         "| `marker` | A description, if the entry is a transaction marker |\n\n"
+         "`--jq` gets [an object with other fields](records.md#the-input-of-jq)."},
+    {"topic describe --schema",
+     .text = "`topic describe --schema` prints `partition`, `offset`, `key` and `value`. The last "
+             "two are `null` without a schema, or else have `id`, `guid`, `type` (`AVRO`, `JSON` "
+             "or `PROTOBUF`), `message`, `schema` (text), `references` (an array of `{name, "
+             "schema}`), `rules` (an array of texts) and `error`."},
+    {"topic produce",
+     .text = "`topic produce` prints `produced` (acknowledged records), `unknown` (records that "
+             "may have been written), `input_completed` (records before the first unacknowledged "
+             "one), the last record's `partition` and `offset`, and `error`."},
+    {"topic copy",
+     .text =
+         "`topic copy` prints the numbers of records `selected`, `copied`, `unknown`, `aborted` "
+         "(omitted) and `expired` (older than the destination's retention, and copied because of "
+         "`--allow-expiry`), the `state_file` for `--continue` if records remain, and `error`."},
+    {},
+};
+
 const struct feature feature_records = {
     .commands = commands,
     .aliases = ALIASES({"messages", "topic tail", .position = 120}),
@@ -144,4 +200,5 @@ const struct feature feature_records = {
     .subtabs = SUBTABS({"Topics", 30, "Records", &view_messages, .is_available = is_live}),
     .menu = menu,
     .task = &record_session_task,
+    .json_sections = json_sections,
 };

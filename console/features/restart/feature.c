@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
@@ -68,7 +69,27 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"cluster restart",
+     .text = "An object.\n\n"
+             "| Field | Meaning |\n"
+             "|---|---|\n"
+             "| `result`, `message` | `done`, `stopped` (it can be resumed), `refused`, `invalid` "
+             "or `unknown`; the outcome as text |\n"
+             "| `id` | The id for `change continue`, or `null` if nothing was started |\n"
+             "| `nodes` | An array of `{node, role, rack, host, state, old_version, new_version, "
+             "verified, unrestored_partitions}`, in the planned order |\n"
+             "| `acks_one_topics` | The names of the topics that [would refuse their `acks=1` "
+             "writes](operations.md#rolling-restarts) during the restart. Empty in `change "
+             "continue`. |\n\n"
+             "`state` is `pending`, `evacuating`, `restarting`, `failed`, `rejoining` or `done`. "
+             "`verified` is false if only the command's exit status shows the restart. If a leader "
+             "could not be restored, `result` is `partial` and the exit status 1."},
+    {},
+};
+
 const struct feature feature_restart = {
     .commands = commands,
     .conditions = restart_conditions,
+    .json_sections = json_sections,
 };

@@ -1,7 +1,9 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/row_actions.h"
 #include "console/features/schemas/kinds.h"
+#include "console/features/schemas/registry.h"
 #include "console/features/schemas/registry_session.h"
 #include "console/features/schemas/screens.h"
 
@@ -49,6 +51,17 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"schema list", "An array of subjects, by name.", .view = &view_subjects},
+    {"schema describe",
+     "An array of versions, newest first. For `schema describe --text`, it has one element.",
+     .fields = &registry_version_fields},
+    {"schema describe --diff", "An array of the changed lines, with three lines of context.",
+     .fields = &registry_diff_fields},
+    {"schema check", "An array with one element.", .fields = &registry_check_fields},
+    {},
+};
+
 const struct feature feature_schemas = {
     .nouns = NOUNS({"schema", "the schema registry", .position = 110}),
     .commands = commands,
@@ -58,4 +71,5 @@ const struct feature feature_schemas = {
     .views = VIEWS(&view_subjects, &view_schema),
     .menu = menu,
     .task = &registry_session_task,
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/security.h"
@@ -204,6 +205,37 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"user list",
+     "An array. `acl list` and `quota list` print the elements of its `acls` and `quotas`. If the "
+     "list is hidden or cannot be read, the exit status is 3.",
+     .view = &view_users},
+    {"user list --blocked", "An array of blocked users, by name.", .fields = &blocked_user_fields},
+    {"acl check",
+     .text =
+         "An object.\n\n"
+         "| Field | Meaning |\n"
+         "|---|---|\n"
+         "| `outcome` | `allowed` or `no_authorizer` (exit status 0); `denied`, `not_granted` or "
+         "`no_acl_found` (1); `unknown` (3) |\n"
+         "| `rule`, `acls` | The deciding ACL or `null`, and all ACLs that cover the resource |\n"
+         "| `depends_on_host` | True if no host was given and some hosts get another outcome |\n"
+         "| `depends_on_groups` | True if no `member-of=` was given and the members of some group "
+         "get another outcome |\n"
+         "| `reason`, `caveats` | Text, and an array of texts about what the console cannot see |"},
+    {"policy list", "An array. If the list is hidden or cannot be read, the exit status is 3.",
+     .section = &section_policies},
+    {"token list",
+     "An array. If the list is hidden or cannot be read, the exit status is 3. `token export` "
+     "prints one object, `{id, password}`.",
+     .section = &section_tokens},
+    {"cluster describe --certificates",
+     "An array with the first certificate to expire in each chain. If the list is hidden or cannot "
+     "be read, the exit status is 3.",
+     .section = &section_certificates},
+    {},
+};
+
 const struct feature feature_security = {
     .nouns = NOUNS({"user", "credentials", .takes_passwords = true, .position = 80},
                    {"acl", "access rights", .position = 90},
@@ -233,4 +265,5 @@ const struct feature feature_security = {
     .facts = &security_feature_facts,
     .polling = &security_polling,
     .conditions = security_conditions,
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/text/command.h"
@@ -52,6 +53,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"set-aside list",
+     "An array with one element for each item. The exit status is 3 if a broker's items are not "
+     "all known.",
+     .view = &view_set_aside},
+    {},
+};
+
 const struct feature feature_set_aside = {
     .nouns = NOUNS({"set-aside", "deleted and stray data", .position = 200}),
     .commands = commands,
@@ -60,4 +69,5 @@ const struct feature feature_set_aside = {
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"set-aside.json", "set-aside list", true}),
     .conditions = set_aside_conditions,
+    .json_sections = json_sections,
 };

@@ -1,4 +1,5 @@
 #include "console/base/config_value.h"
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/commands.h"
@@ -148,6 +149,17 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"describe --config",
+     "An array of settings. `cluster describe --config` lists those of all brokers. `broker "
+     "describe --loggers` has the same form, with a logger as `name` and its level as `value`.",
+     .fields = &setting_fields},
+    {"cluster describe --features", "An array.", .section = &section_features},
+    {"subscription list", .text = "An array of `{name, settings}`. `settings` maps `metrics`, "
+                                  "`interval.ms` and `match` to their values, as strings."},
+    {},
+};
+
 const struct feature feature_settings = {
     .nouns = NOUNS({"subscription", "clients' own metrics", .position = 210}),
     .commands = commands,
@@ -161,4 +173,5 @@ const struct feature feature_settings = {
                        {"Cluster", 60, "Settings", .view = &view_configs}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"features.json", "cluster describe --features", false}),
+    .json_sections = json_sections,
 };

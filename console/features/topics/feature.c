@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
@@ -8,6 +9,7 @@
 #include "console/features/topics/bulk_delete.h"
 #include "console/features/topics/commands.h"
 #include "console/features/topics/conditions.h"
+#include "console/features/topics/held_topic_fields.h"
 #include "console/features/topics/kinds.h"
 #include "console/features/topics/screens.h"
 
@@ -93,6 +95,15 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"topic list", "An array.", .view = &view_topics},
+    {"topic list --deleted",
+     "An array of held topics, the last to be deleted first, and then of those that have only "
+     "restore points left.",
+     .fields = &held_topic_fields},
+    {},
+};
+
 const struct feature feature_topics = {
     .nouns = NOUNS({"topic", "topics and their records", "describe --flow", .position = 20}),
     .commands = commands,
@@ -106,4 +117,5 @@ const struct feature feature_topics = {
         TABS({"Topics", INPUT_VIEW_3, &view_topics, &object_topic, .summarize = topics_summarize}),
     .menu = menu,
     .conditions = topics_conditions,
+    .json_sections = json_sections,
 };

@@ -1,3 +1,4 @@
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/command.h"
@@ -61,6 +62,14 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"transaction list",
+     "An array, with problems first. `transaction describe TXN` selects one element. The list "
+     "exits with 3 if a coordinator is unavailable.",
+     .view = &view_transactions},
+    {},
+};
+
 const struct feature feature_transactions = {
     .nouns = NOUNS({"transaction", "open and hanging ones", .position = 130}),
     .commands = commands,
@@ -71,4 +80,5 @@ const struct feature feature_transactions = {
     .subtabs = SUBTABS({"Cluster", 70, "Transactions", .view = &view_transactions}),
     .menu = menu,
     .bundle = BUNDLE_LISTINGS({"transactions.json", "transaction list", false}),
+    .json_sections = json_sections,
 };

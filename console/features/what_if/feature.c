@@ -1,4 +1,5 @@
 #include "console/core/app/commands.h"
+#include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
@@ -30,8 +31,30 @@ static const struct row_action menu[] = {
     {.label = nullptr},
 };
 
+static const struct json_section json_sections[] = {
+    {"cluster what-if",
+     .text = "An object.\n\n"
+             "| Field | Meaning |\n"
+             "|---|---|\n"
+             "| `nodes` | The ids of the nodes that fail |\n"
+             "| `safe`, `summary` | Whether nothing would be affected (`null` if unknown), and "
+             "that conclusion as text |\n"
+             "| `complete`, `notes` | False if the lists may lack something that could not be "
+             "read; an array of texts on what they leave out |\n"
+             "| `quorum` | `{voters, voters_left, lost, loses_active_controller}`, or `null` if "
+             "unknown |\n"
+             "| `partitions` | An array of `{topic, partition, effect, in_sync_left, min_isr, "
+             "move, advice}`, the worst [effect](console.md#what-if-a-rack-fails) first. `move` is "
+             "`{replicas, command}`, or `null` if no reassignment helps |\n"
+             "| `groups` | An array of `{group, coordinator_effect, affected_partitions, "
+             "worst_effect}`. An effect may be `none` |\n"
+             "| `transactions` | The same, with `transactional_id` |"},
+    {},
+};
+
 const struct feature feature_what_if = {
     .commands = commands,
     .views = VIEWS(&view_what_if),
     .menu = menu,
+    .json_sections = json_sections,
 };

@@ -1,18 +1,16 @@
-/* Checks the table of health conditions, and that the alert rules and the runbook agree with it.
+/* Checks the table of health conditions, and that the alert rules agree with it.
  * REGENERATE=1 rewrites them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-#include <ctype.h>
 #include <cmocka.h>
 
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
 #include "common/wire/node_conditions.h"
-#include "console/base/advice.h"
-#include "console/core/health/health_conditions.h"
+#include "console/core/app/reference/alert_reference.h"
 #include "console/core/views/view.h"
 #include "tests/support/test_main.h"
 
@@ -23,20 +21,15 @@ enum { LINE_COLUMNS = 130 };
     HEALTH_EACH(c##_id)                                                                            \
         for (const struct health_condition *c = health_condition_of(c##_id); c != NULL; c = NULL)
 
-static int count_alerts(const struct health_condition *c)
-{
-    return ARRAY_SUM(int, alert, c->alerts, HEALTH_MAX_ALERTS, alert->name != NULL);
-}
-
 static void test_rows_are_complete(UNUSED void **state)
 {
     FOR_EACH_ROW(c) {
         assert_true(c->key != NULL && c->what != NULL && c->cause != NULL && c->advice != NULL);
         assert_int_equal(strspn(c->key, "abcdefghijklmnopqrstuvwxyz_"), strlen(c->key));
-        if ((count_alerts(c) > 0) == (c->no_alert != NULL)) {
+        if ((alert_reference_count(c) > 0) == (c->no_alert != NULL)) {
             fail_msg("%s needs either an alert or the reason why it has none", c->key);
         }
-        FOR_EACH(a, c->alerts, count_alerts(c)) {
+        FOR_EACH(a, c->alerts, alert_reference_count(c)) {
             assert_true(starts_with(a->name, "Barnabas"));
             assert_true(a->expr != NULL && a->summary != NULL && a->runbook != NULL);
         }
@@ -45,8 +38,8 @@ static void test_rows_are_complete(UNUSED void **state)
                 continue;
             }
             assert_string_not_equal(earlier->key, c->key);
-            FOR_EACH(a, c->alerts, count_alerts(c)) {
-                assert_false(ARRAY_ANY(b, earlier->alerts, count_alerts(earlier),
+            FOR_EACH(a, c->alerts, alert_reference_count(c)) {
+                assert_false(ARRAY_ANY(b, earlier->alerts, alert_reference_count(earlier),
                                        strcmp(a->name, b->name) == 0));
             }
         }
@@ -105,29 +98,18 @@ static void add_wrapped(struct bytes *out, int indent, const char *text)
     }
 }
 
-static char *anchor_of(const struct health_alert *a, char out[TEXT_MAX])
-{
-    for (char *c = text_format(out, "#%s", a->name); *c != '\0'; c++) {
-        *c = (char)tolower(*c);
-    }
-    return out;
-}
-
-/* Expects that the file continues with `text` after the first `marker`. */
-static void expect_generated(const char *path, const char *marker, const struct bytes *text)
+static void expect_generated(const char *path, const struct bytes *text)
 {
     struct err_text error;
     char *old = NULL;
     size_t size = 0;
     assert_int_equal(file_read(path, &old, &size, &error), ERR_NONE);
-    assert_non_null(strstr(old, marker));
-    const char *generated = strstr(old, marker) + strlen(marker);
     if (getenv("REGENERATE") != NULL) {
         FILE *out = fopen(path, "w");
         assert_non_null(out);
-        fprintf(out, "%.*s%s", (int)(generated - old), old, (const char *)text->data);
+        fputs((const char *)text->data, out);
         assert_int_equal(fclose(out), 0);
-    } else if (strcmp(generated, (const char *)text->data) != 0) {
+    } else if (strcmp(old, (const char *)text->data) != 0) {
         fail_msg("%s is out of date; run this test with REGENERATE=1", path);
     }
     mem_free(old);
@@ -149,7 +131,7 @@ static void test_alert_rules_are_current(UNUSED void **state)
                  "# Give each cluster its own job, with a name that begins with \"barnabas\".\n"
                  "groups:\n  - name: barnabas\n    rules:");
     FOR_EACH_ROW(c) {
-        FOR_EACH(a, c->alerts, count_alerts(c)) {
+        FOR_EACH(a, c->alerts, alert_reference_count(c)) {
             bytes_printf(&out, "\n      - alert: %s\n        expr: |\n", a->name);
             add_wrapped(&out, 10, a->expr);
             if (a->duration != NULL) {
@@ -160,47 +142,11 @@ static void test_alert_rules_are_current(UNUSED void **state)
                          c->key);
             bytes_printf(&out, "        annotations:\n          summary: >-\n");
             add_wrapped(&out, 12, a->summary);
-            bytes_printf(&out, "          runbook: /usr/share/doc/barnabasd/monitoring.md%s\n",
-                         anchor_of(a, TEXT_BUFFER));
+            bytes_printf(&out, "          runbook: /usr/share/doc/barnabasd/alerts.md%s\n",
+                         alert_reference_anchor(a, TEXT_BUFFER));
         }
     }
-    expect_generated(SOURCE_DIR "/conf/monitoring/alerts.yml", "", &out);
-}
-
-static void add_advice(struct bytes *out, const char *rest)
-{
-    size_t size;
-    for (const char *c; (c = advice_find_command(rest, &size)) != NULL; rest = c + size) {
-        const char *quote = c[-1] == '`' ? "" : "`";
-        bytes_printf(out, "%.*s%s%.*s%s", (int)(c - rest), rest, quote, (int)size, c, quote);
-    }
-    bytes_printf(out, "%s", rest);
-}
-
-static void test_runbook_is_current(UNUSED void **state)
-{
-    LOCAL_BYTES(out);
-    bytes_printf(&out, "\n| Key | Severity | Meaning | Advice | Alerts |\n|---|---|---|---|---|\n");
-    FOR_EACH_ROW(c) {
-        bytes_printf(&out, "| `%s` | %s | %s: %s | ", c->key, model_severity_name(c->severity),
-                     c->what, c->cause);
-        add_advice(&out, c->advice);
-        bytes_printf(&out, " | %s%s", c->no_alert != NULL ? "None. " : "",
-                     text_or(c->no_alert, ""));
-        FOR_EACH(a, c->alerts, count_alerts(c)) {
-            bytes_printf(&out, "%s[%s](%s)", a == c->alerts ? "" : ", ", a->name,
-                         anchor_of(a, TEXT_BUFFER));
-        }
-        bytes_printf(&out, " |\n");
-    }
-    bytes_printf(&out, "\n## Runbook\n");
-    FOR_EACH_ROW(c) {
-        FOR_EACH(a, c->alerts, count_alerts(c)) {
-            bytes_printf(&out, "\n### %s\n\n", a->name);
-            add_wrapped(&out, 0, a->runbook);
-        }
-    }
-    expect_generated(SOURCE_DIR "/broker/docs/monitoring.md", "health_conditions.c. -->\n", &out);
+    expect_generated(SOURCE_DIR "/conf/monitoring/alerts.yml", &out);
 }
 
 TEST_MAIN()
@@ -211,7 +157,6 @@ TEST_MAIN()
         cmocka_unit_test(test_the_check_can_detect_every_row),
         cmocka_unit_test(test_every_condition_of_a_node_has_a_row),
         cmocka_unit_test(test_alert_rules_are_current),
-        cmocka_unit_test(test_runbook_is_current),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,7 +19,7 @@ from tests.console.mock_registry import KARAPACE, MockRegistry
 from tests.support.backup_fixture import TARGET, BackupCluster, Transaction
 from tests.support.cluster import ANY_DISK_USAGE, wait_for
 from tests.support.mock_connect import SINK, MockConnect
-from tests.support.programs import BARNABAS, ROOT
+from tests.support.programs import BARNABAS
 
 RELEASED = Path(__file__).with_name('output_fields.json')
 # These appear only when they apply, and in CSV after all other columns.
@@ -92,13 +92,15 @@ def find_fields(value, path=''):
 
 
 def read_reference():
-    """Returns the tables of json.md, which test_console_fields generates. They have the fields of every object."""
-    tables = re.findall(r'<!-- fields: (\S+) -->\n((?:\|.*\n)+)', (ROOT / 'console/docs/json.md').read_text())
+    """Returns the generated tables of --help=json by their headings. They have the fields of every object."""
+    page = subprocess.check_output([BARNABAS, '--help=json'], text=True)
+    tables = re.findall(r'\n## (.+)\n(?:(?!## ).*\n)*?\| Field \| Unit .*\n((?:\|.*\n)+)', page)
+    assert len(dict(tables)) == len(tables), 'two sections have the same heading'
     return {name: re.findall(r'^\| `(.+?)` \| (.+?) \|', rows, re.MULTILINE) for name, rows in tables}
 
 
 def find_breaks(released, current):
-    """The fields of an object that this output lacks, as in an empty array, are left to the test of json.md."""
+    """The fields of an object that this output lacks, as in an empty array, are left to the test of the reference."""
     fields, columns = current['json'], current['csv']
     breaks = [
         f'the field {field} is gone'

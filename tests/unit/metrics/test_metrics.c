@@ -1,5 +1,4 @@
-/* Histograms, the text format, the health check and the reference page. Run this program with
- * --write to regenerate the page. */
+/* Histograms, the text format and the health check. */
 #include <dependencies.h>
 #include <arpa/inet.h>
 #include <setjmp.h>
@@ -14,45 +13,6 @@
 
 #include "broker/os/os.h"
 #include "tests/support/test_main.h"
-
-static struct bytes reference_page(void)
-{
-    struct bytes page = {0};
-    bytes_printf(
-        &page, "<!-- Generated from broker/metrics/metric_table.h by test_metrics --write. -->\n"
-               "# Metrics\n\n[Monitoring](monitoring.md) explains how to collect these metrics.\n\n"
-               "As in Kafka, each traffic counter also has a series without `topic`, which is the "
-               "broker's total.\n"
-               "Select `topic=\"\"` or `topic!=\"\"` before summing.\n");
-    for (const struct metric_def *def = metric_table; def < metric_table + METRICS; def++) {
-        assert_non_null(def->name);
-        if (def->section != NULL) {
-            bytes_printf(&page,
-                         "\n## %s\n\n| Name | Type | Labels | Meaning |\n|---|---|---|---|\n",
-                         def->section);
-        }
-        if (def->readers != METRIC_FOR_API) {
-            bytes_printf(&page, "| `%s` | %s | %s | %s |\n", def->name, def->type, def->labels,
-                         def->help);
-        }
-    }
-    return page;
-}
-
-static void test_reference_page_is_current(void **state)
-{
-    (void)state;
-    static char stored[1 << 16];
-    FILE *file = fopen(REFERENCE_PAGE, "r");
-    assert_non_null(file);
-    assert_true(fread(stored, 1, sizeof stored - 1, file) > 0);
-    fclose(file);
-    struct bytes page = reference_page();
-    if (strcmp(stored, (const char *)page.data) != 0) {
-        fail_msg("%s is outdated: run test_metrics --write", REFERENCE_PAGE);
-    }
-    bytes_free(&page);
-}
 
 static void test_bounds_are_inclusive(void **state)
 {
@@ -198,16 +158,7 @@ static void test_stuck_event_loop(void **state)
 
 TEST_MAIN()
 {
-    if (argc == 2 && strcmp(argv[1], "--write") == 0) {
-        struct bytes page = reference_page();
-        FILE *file = fopen(REFERENCE_PAGE, "w");
-        assert_non_null(file);
-        fputs((const char *)page.data, file);
-        fclose(file);
-        bytes_free(&page);
-    }
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reference_page_is_current),
         cmocka_unit_test(test_bounds_are_inclusive),
         cmocka_unit_test(test_quantiles_forget_old_values),
         cmocka_unit_test(test_maximum_forgets_old_values),

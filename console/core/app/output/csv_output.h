@@ -1,4 +1,4 @@
-/* CSV output of views (RFC 4180). It has the names and values of their JSON; see docs/json.md. */
+/* CSV output of views (RFC 4180). It has the names and values of their JSON; see scripting.md. */
 #pragma once
 
 #include "common/base/prelude.h"

@@ -1,4 +1,4 @@
-/* JSON output for snapshots, health checks and actions. console/docs/json.md documents the
+/* JSON output for snapshots, health checks and actions. `barnabas --help=json` documents the
  * format. */
 #pragma once
 
