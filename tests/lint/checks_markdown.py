@@ -1,4 +1,5 @@
-"""Checks that the relative links and repository paths in Markdown files exist, and that tables of contents are complete."""
+"""Checks that the relative links and repository paths in Markdown files exist, that the manual links only to itself, that tables
+of contents are complete, and that no page names a commit."""
 
 import glob
 import os
@@ -10,16 +11,22 @@ LINK = re.compile(r"\]\((?![a-z]+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 CODE_SPAN = re.compile(r"`([^`]+)`")
 REPOSITORY_PATH = re.compile(r"(?<![\w./-])(?:broker|common|conf|console|tests)/[\w./*@-]*")
 CREATED_BY_THE_READER = {"tests/integration/test_example.py"}
+MANUAL = "common/docs"
+# An abbreviated or a whole hash, with both letters and digits. Parts of ids, file names and numbers are not hashes.
+COMMIT = re.compile(r"(?<![\w.#-])(?=[0-9]*[a-f])(?=[a-f]*[0-9])(?:[0-9a-f]{7,12}|[0-9a-f]{40})(?![\w-])")
 
 
 def anchor_of(heading):
     return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
 
 
+def headings(tree, path):
+    return re.findall(r"(?m)^#+ (.*)", tree.text(path))
+
+
 def anchors(tree, path):
-    """Returns the anchors that GitHub generates for a file's headings."""
-    headings = re.findall(r"(?m)^#+ (.*)", tree.text(path))
-    return {anchor_of(heading) for heading in headings}
+    """Returns the anchors that GitHub generates for a file's headings, and those that the file sets itself."""
+    return {*map(anchor_of, headings(tree, path)), *re.findall(r'<a (?:id|name)="([^"]+)"', tree.text(path))}
 
 
 def check_links(tree):
@@ -29,6 +36,8 @@ def check_links(tree):
                 target = os.path.normpath(os.path.join(os.path.dirname(path), link)) if link else path
                 if not os.path.exists(os.path.join(tree.root, target)):
                     yield Finding("link", path, number, f"{target} does not exist", "correct the link")
+                elif path.startswith(MANUAL + "/") and not target.startswith(MANUAL + "/"):
+                    yield Finding("link", path, number, f"{target} is not installed with the manual", f"link only within {MANUAL}")
                 elif anchor and target.endswith(".md") and anchor not in anchors(tree, target):
                     yield Finding("link", path, number, f"{target} has no heading #{anchor}", "correct the link")
 
@@ -60,4 +69,12 @@ def check_contents(tree):
                 listed.update(anchor for link, anchor in LINK.findall(line) if not link)
 
 
-CHECKS = [check_links, check_paths, check_contents]
+def check_commits(tree):
+    for path in tree.markdown_files():
+        for number, line in tree.lines(path):
+            for commit in COMMIT.findall(line):
+                yield Finding("commit", path, number, f"{commit} looks like a commit hash",
+                              "describe the present, or name a release", commit)
+
+
+CHECKS = [check_links, check_paths, check_contents, check_commits]

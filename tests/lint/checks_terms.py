@@ -1,4 +1,4 @@
-"""Checks that the words of broker/docs/glossary.md keep their meanings, where a file's path shows which one is meant."""
+"""Checks that the words of common/docs/glossary.md keep their meanings, where a file's path shows which one is meant."""
 
 import re
 
@@ -7,7 +7,7 @@ from source_tree import Finding, line_of
 # A product file may have the word in its path only if the path matches the pattern.
 ALLOWED_PATHS = {
     "checkpoint": r"(offset|epoch|bootstrap|segment|journal|backup)_checkpoint",
-    "history": r"(backup|voter|lag|commit|prompt)_history|^broker/(history|env|api|docs)/|^common/(base|wire)/|^console/core/poller/",
+    "history": r"(backup|voter|lag|commit|prompt)_history|^broker/(history|env|api)/|^common/(base|wire)/|^console/core/poller/",
     "journal": r"^broker/log/|^console/.*change_journal",
     "timeline": r"^console/",
 }
@@ -20,7 +20,7 @@ def check_file_names(tree):
         for word, allowed in ALLOWED_PATHS.items():
             if path.startswith(("broker/", "common/", "console/")) and word in path and not re.search(allowed, path):
                 yield Finding("term", path, 1, f"the path gives '{word}' a further meaning",
-                              "use another word, or a qualifier from broker/docs/glossary.md")
+                              "use another word, or a qualifier from common/docs/glossary.md")
 
 
 def check_recovery_points(tree):

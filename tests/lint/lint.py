@@ -23,6 +23,7 @@ import checks_python
 import checks_headers
 import checks_layering
 import checks_markdown
+import checks_page_references
 import checks_settings
 import checks_source_style
 import checks_terms
@@ -30,7 +31,7 @@ from source_tree import Finding, Tree
 
 EXCEPTIONS = "tests/lint/exceptions.txt"
 ADVISORY = {"file-length", "history"}
-SUPPRESSIBLE = {"term", "file-length", "function-length", "call", "columns", "setting", "setting-name", "sys-path"}
+SUPPRESSIBLE = {"term", "file-length", "function-length", "call", "columns", "setting", "setting-name", "sys-path", "page", "commit"}
 
 
 class Exceptions:
@@ -69,7 +70,7 @@ class Exceptions:
 def run(root, build=None):
     tree = Tree(root, build)
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
-              + checks_settings.CHECKS + checks_markdown.CHECKS
+              + checks_settings.CHECKS + checks_markdown.CHECKS + checks_page_references.CHECKS
               + checks_complexity.CHECKS + checks_determinism.CHECKS + checks_headers.CHECKS
               + checks_baseline_history.CHECKS + checks_terms.CHECKS + checks_audit.CHECKS
               + checks_features.CHECKS)

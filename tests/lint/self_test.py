@@ -151,7 +151,7 @@ class LintTest(unittest.TestCase):
         self.assertEqual([path for rule, path, _ in self.found() if rule == "term"], wrong)
 
     def test_recovery_point_of_a_backup(self):
-        wrong = ["broker/docs/backup.md", "console/list.c"]
+        wrong = ["common/docs/backup.md", "console/list.c"]
         for path in wrong + ["broker/log/flush.c"]:
             self.write(path, "/* A restore point.\n * A recovery\n * point. */\nint recovery_points;\n")
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "term"],
@@ -383,6 +383,29 @@ class LintTest(unittest.TestCase):
         self.write("README.md", "`common/low/*.c`, `build/broker/x` and a broker/controller node\n"
                                 "`broker/missing.c`\n```sh\nconf/missing.sh --help\n```\n")
         self.expect(("path", "README.md", 2), ("path", "README.md", 4))
+
+    def test_the_manual_links_only_to_itself(self):
+        self.write("README.md", "[a](common/docs/a.md)\n")
+        self.write("common/docs/a.md", "# A\n[a](#a) [b](a.md)\n[c](../../README.md)\n")
+        self.expect(("link", "common/docs/a.md", 3))
+
+    def test_commit_hashes(self):
+        self.write("README.md", "1234567 defaced 550e8400-e29b 0x1f00aa11\nMeasured on 24054ce20.\n`" + "a1" * 20 + "`\n")
+        self.expect(("commit", "README.md", 2), ("commit", "README.md", 3))
+
+    def test_references_to_pages(self):
+        self.write("common/docs/guide.md", "# Guide\n## Dead host\n")
+        self.write("conf/README.md", "# Design\n")
+        self.write("conf/CMakeLists.txt", "generate_file(alerts.md barnabas --help=alerts)\n")
+        right = ['guide.md, common/docs/guide.md, README.md and conf/README.md', '/usr/share/doc/barnabasd/alerts.md#any',
+                 '"[a](guide.md#dead-"\n  "host)"', '"Dead\n# host" in guide.md', 'GUIDE("guide.md", "Dead host")']
+        wrong = ['gone.md', 'broker/docs/guide.md', '/usr/share/doc/barnabas/README.md', '[a](README.md)', 'guide.md#gone',
+                 '"see \\"Gone "\n  "host\\" in guide.md"', 'guide.md, "Gone"', 'GUIDE("guide.md", "Gone")',
+                 "guide_steps.block('guide.md', 'Gone', 1)"]
+        for number, text in enumerate(wrong + right):
+            self.write(f"conf/{number:02}.txt", f"# The first line.\n{text}\n")
+        self.assertEqual([path for rule, path, _ in self.found() if rule == "page"],
+                         [f"conf/{number:02}.txt" for number in range(len(wrong))])
 
     def test_top_level(self):
         self.write("notes.txt", "x\n")
