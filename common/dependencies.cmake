@@ -11,7 +11,7 @@ set(oldest_AppleClang 17)
 set(oldest_compiler ${oldest_${CMAKE_C_COMPILER_ID}})
 if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest_compiler}")
   message(FATAL_ERROR "${CMAKE_C_COMPILER} has version ${CMAKE_C_COMPILER_VERSION}, but ${oldest_compiler} or newer is needed. "
-    "A build directory keeps its first compiler, so delete ${PROJECT_BINARY_DIR}, and see \"Tools\" in broker/docs/libraries.md.")
+    "A build directory keeps its first compiler, so delete ${PROJECT_BINARY_DIR}, and see \"Tools\" in common/docs/building.md.")
 endif()
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
   check_symbol_exists(closefrom unistd.h HAVE_GLIBC_2_34)

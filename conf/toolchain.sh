@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Finds the compiler, CMake and Python that Barnabas needs, or installs them from conda-forge, because Debian 12 and 13 have
-# only older ones. Sourced by the scripts that build. See "Tools" in broker/docs/libraries.md.
+# only older ones. Sourced by the scripts that build. See "Tools" in common/docs/building.md.
 TOOLCHAIN_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-toolchain
 # NAME=VERSION: the oldest supported release of each tool, which is also the one that is installed.
 TOOLCHAIN=(gcc=16 cmake=4.4 python=3.15)
@@ -92,7 +92,7 @@ toolchain_need() {
 Barnabas needs these tools, which are missing or too old: ${missing#, }.
 Put micromamba on PATH and run this command again, which then installs them in $TOOLCHAIN_CACHE without root.
 Or install them yourself, as the commands cc, cmake and python3.${CC:+ CC is set to $CC, which takes the place of cc.}
-See "Tools" in broker/docs/libraries.md.
+See "Tools" in common/docs/building.md.
 MESSAGE
     return 2
 }

@@ -32,10 +32,10 @@
 #   memory       ten minutes of tiering, replay and 1,000 clients in a cgroup of 128 MiB (needs root)
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   image        the container image, built from source, alone and from its compose file (needs root)
-#   testcontainers  the recipes for Testcontainers and compose in broker/docs/testing-applications.md (needs root)
-#   kubernetes   the Helm chart on three kubelets, under traffic, as in broker/docs/kubernetes.md (needs root and micromamba)
+#   testcontainers  the recipes for Testcontainers and compose in common/docs/testing-applications.md (needs root)
+#   kubernetes   the Helm chart on three kubelets, under traffic, as in common/docs/kubernetes.md (needs root and micromamba)
 #   hosts        a cluster from the packages on three blank hosts with systemd, with reboots and a failed disk (needs root)
-#   drills       every runbook of broker/docs/runbooks.md on such hosts, under traffic (needs root)
+#   drills       every runbook of common/docs/runbooks.md on such hosts, under traffic (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root), and the oldest libraries
 #   portable     the tarball in an empty root and on Debian 11 and 13, and the service from it and from the RPM; what Syft finds in
 #                them and in the image; two identical builds (needs root and micromamba)

@@ -99,7 +99,7 @@ jobs:
           use_python_environment
           echo "$PATH" >>"$GITHUB_PATH"
       - name: Run the guide's dnf commands
-        run: sed -n '/^sudo dnf install -y epel-release/,/^```/{/^```/d; s/^sudo //; p}' broker/docs/libraries.md | bash -ex
+        run: sed -n '/^sudo dnf install -y epel-release/,/^```/{/^```/d; s/^sudo //; p}' common/docs/building.md | bash -ex
       - run: cmake --preset release && cmake --build --preset release
       - run: BARNABAS_BUILD=build/release pytest tests/integration/test_optional_libraries.py tests/console/features/bundle/test_bundle.py::test_no_file_is_replaced_or_left_partial
 

@@ -26,7 +26,7 @@ enum {
 
 #define NO_PLUGINS "Java plug-ins cannot be loaded"
 #define USE_POLICIES                                                                               \
-    NO_PLUGINS ", but `barnabas policy alter` enforces rules for topics (policies.md)"
+    NO_PLUGINS ", but `barnabas policy alter` enforces rules for topics (tenants.md)"
 
 #define ROW_IMPLEMENTED         .effect = EFFECT_IMPLEMENTED
 #define ROW_IGNORED             .effect = EFFECT_IGNORED

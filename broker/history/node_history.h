@@ -1,4 +1,4 @@
-/* A node's history (broker/docs/history.md). It is kept in memory, and copied to a file in the
+/* A node's history (common/docs/monitoring.md). It is kept in memory, and copied to a file in the
  * metadata directory. Other modules add to it with history_record(). Event-loop thread only. */
 #pragma once
 

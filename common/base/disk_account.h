@@ -1,6 +1,6 @@
 /* The account of one disk, and the rule for what fits on it. Brokers keep the accounts
  * (broker/log/dir/dir_account.h), and the controller and the console receive copies. The functions
- * are pure, and accept any values. See broker/docs/disks.md. */
+ * are pure, and accept any values. See common/docs/operations.md. */
 #pragma once
 
 #include "common/base/prelude.h"

@@ -1,4 +1,4 @@
-/* The kinds of events in a node's history (broker/docs/history.md). The numbers are stored and
+/* The kinds of events in a node's history (common/docs/monitoring.md). The numbers are stored and
  * sent, so new kinds go at the end. */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* References to the sections of broker/docs/runbooks.md, for the console's advice and the broker's
+/* References to the sections of common/docs/runbooks.md, for the console's advice and the broker's
  * errors. A recovery of several steps is described only there, so that no message contradicts it.
  */
 #pragma once

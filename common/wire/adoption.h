@@ -1,4 +1,4 @@
-/* The decisions of `topic undelete --strays` (broker/docs/runbooks.md). All functions are pure. */
+/* The decisions of `topic undelete --strays` (common/docs/runbooks.md). All functions are pure. */
 #pragma once
 
 #include "common/wire/messages/inspect_stray.h"

@@ -1,5 +1,5 @@
 /* The wire values of a handover, which is a planned change of a partition's leader that loses and
- * duplicates no record. broker/docs/leader-moves.md describes it.
+ * duplicates no record. common/docs/leaders.md describes it.
  *
  * Source: leadership transfer in Ongaro, "Consensus: Bridging Theory and Practice", 3.10. */
 #pragma once

@@ -1,4 +1,4 @@
-# Three nodes without TLS or authentication, for development; see broker/docs/containers.md.
+# Three nodes without TLS or authentication, for development; see common/docs/containers.md.
 #
 #   docker compose -f conf/container/compose.yaml up --wait
 #

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Stands in for Kafka's scripts in the health checks and setup scripts of compose files; see broker/docs/containers.md.
+# Stands in for Kafka's scripts in the health checks and setup scripts of compose files; see common/docs/containers.md.
 # The name of the link that runs this file selects the tool. Under its own name, it prints the names of the tools.
 #
 # Each tool translates its options into commands of the console, and prints what Kafka's tool prints.

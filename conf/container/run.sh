@@ -1,6 +1,6 @@
 #!/bin/bash
 # Starts the node in a container. barnabasd reads the KAFKA_* and KAFKA_CFG_* variables itself. This script adds the other
-# conventions of the images of Apache (KIP-975), Confluent, Bitnami and wurstmeister; see broker/docs/containers.md.
+# conventions of the images of Apache (KIP-975), Confluent, Bitnami and wurstmeister; see common/docs/containers.md.
 #
 #   /etc/kafka/docker/run [NAME=VALUE...] [BARNABASD_OPTION...]
 #
@@ -693,7 +693,7 @@ find_formatted() {
         [ "$(stored "$dir" version)" = 0 ] || continue
         refuse "$dir has the data of a Kafka broker that used ZooKeeper, which this image cannot open. Nothing was changed." \
             "To start empty, $(is_mounted "$dir" && echo 'mount a new volume' || echo 'run docker compose up --renew-anon-volumes')." \
-            "To keep the records, start the former image again, and copy them to a new broker: see console/docs/mirror.md"
+            "To keep the records, start the former image again, and copy them to a new broker: see common/docs/mirror.md"
     done
 }
 

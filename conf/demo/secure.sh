@@ -1,4 +1,4 @@
-# The functions behind conf/demo.sh --secure, which sets its nodes up like those of a real cluster (broker/docs/setup.md).
+# The functions behind conf/demo.sh --secure, which sets its nodes up like those of a real cluster (common/docs/setup.md).
 # All keys and passwords are generated in $WORK, which only its owner can read.
 
 secure_brokers() {

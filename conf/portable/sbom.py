@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Describes the Debian packages whose code is in a build. See "Bill of materials" in broker/docs/installing.md.
+"""Describes the Debian packages whose code is in a build. See "Bill of materials" in common/docs/installing.md.
 
     sbom.py check FILE.cdx.json       lists the packages for which apt knows a newer version, and then fails
     sbom.py embedded BUILD_DIRECTORY  prints the packages that are compiled into the programs, in the format of dpkg's database

@@ -1,6 +1,6 @@
 /* Tests the audit of logins, denials, reads and writes. The levels are those of
  * kafka.authorizer.logger in Apache Kafka 4.4.0: denials at INFO, allowed operations at DEBUG, and
- * neither at WARN. The lines are those of security.md. */
+ * neither at WARN. The lines are those of audit.md. */
 #include "broker/env/audit.h"
 #include "broker/history/node_history.h"
 #include "broker/security/access_audit.h"

@@ -1,5 +1,5 @@
 /* A simulated cluster loses all of its metadata, and adopts its strays as `topic undelete --strays`
- * does. Apache Kafka 4.4.0 has no counterpart; the expectations are those of docs/runbooks.md. */
+ * does. Apache Kafka 4.4.0 has no counterpart; the expectations are those of runbooks.md. */
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/log/set_aside/set_aside.h"
 #include "broker/metadata/stored_tables.h"

@@ -1,4 +1,4 @@
-/* Tests the audit log. Apache Kafka has none, so the expected lines are those of security.md. */
+/* Tests the audit log. Apache Kafka has none, so the expected lines are those of audit.md. */
 #include "broker/controller/controller_internal.h"
 #include "broker/env/audit.h"
 #include "broker/server/server_internal.h"

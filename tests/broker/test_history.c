@@ -1,4 +1,4 @@
-/* Tests the nodes' histories. Apache Kafka has none, so the expectations are those of history.md.
+/* Tests the nodes' histories. Apache Kafka has none, so the expectations come from monitoring.md.
  */
 #include "broker/history/metadata_events.h"
 #include "broker/server/server_internal.h"

@@ -1,5 +1,5 @@
 /* A follower has committed records that its restored leader lacks. The expected result is that of
- * "A follower has records that its leader lacks" in broker/docs/repair.md. */
+ * "A follower has records that its leader lacks" in common/docs/repair.md. */
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/kafka_error.h"

@@ -1,4 +1,4 @@
-/* How long simulated brokers keep strays and held logs (broker/docs/repair.md). Apache
+/* How long simulated brokers keep strays and held logs (common/docs/repair.md). Apache
  * Kafka 4.4.0 never removes a stray, so the expected results are those of that guide. */
 #include "broker/log/set_aside/set_aside.h"
 #include "broker/server/server_internal.h"

@@ -1,6 +1,6 @@
 /* The counts of a share partition's deliveries, in DescribeStatistics and in the metrics.
  *
- * Source: broker/docs/share-groups.md, "Failing workers". */
+ * Source: common/docs/share-groups.md, "Failing workers". */
 #include "broker/metrics/samples.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"

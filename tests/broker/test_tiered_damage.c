@@ -1,5 +1,5 @@
 /* Damage to the objects and the local files of a tiered log. The expected results are the promises
- * of broker/docs/tiered-storage.md; Kafka neither checks nor repairs remote segments. */
+ * of common/docs/tiered-storage.md; Kafka neither checks nor repairs remote segments. */
 #include "broker/log/files/arbiter.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"

@@ -149,7 +149,7 @@ static void test_original_protocol(void **state)
     txn_fixture_free(f);
 }
 
-/* Apache Kafka 4.4.0 acknowledges all of these batches; see broker/docs/compatibility.md. */
+/* Apache Kafka 4.4.0 acknowledges all of these batches; see common/docs/compatibility.md. */
 static void test_sequence_of_an_aborted_transaction(void **state)
 {
     (void)state;

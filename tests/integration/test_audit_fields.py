@@ -1,4 +1,4 @@
-"""The fields of audit lines, and the report of lost ones. Source: "Audit log" in broker/docs/security.md."""
+"""The fields of audit lines, and the report of lost ones. Source: "Fields" in common/docs/audit.md."""
 
 import json
 import subprocess

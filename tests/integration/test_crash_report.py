@@ -39,7 +39,7 @@ def test_a_closed_or_full_log_does_not_change_the_signal(is_full):
 
 
 def test_the_offsets_of_a_stripped_program_can_be_resolved(tmp_path):
-    """As broker/docs/installing.md describes."""
+    """As "Crashes" in common/docs/service.md describes."""
     subprocess.run(['objcopy', '--only-keep-debug', PROGRAM, tmp_path / 'symbols'], check=True)
     subprocess.run(['strip', PROGRAM, '-o', tmp_path / 'stripped'], check=True)
     report = crash(tmp_path / 'stripped', 'write', '1').stderr

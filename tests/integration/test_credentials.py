@@ -1,4 +1,4 @@
-"""Revocation and rotation in a cluster of `cluster init` (broker/docs/credentials.md), on loopback addresses.
+"""Revocation and rotation in a cluster of `cluster init` (common/docs/credentials.md), on loopback addresses.
 
 tests/service/test_rotation.py does the same with systemd and the packages.
 """

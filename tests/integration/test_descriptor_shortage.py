@@ -1,4 +1,4 @@
-"""A node without a free file descriptor waits for one, and loses neither a disk nor a record (broker/docs/disks.md)."""
+"""A node without a free file descriptor waits for one, and loses neither a disk nor a record (common/docs/repair.md)."""
 
 import resource
 

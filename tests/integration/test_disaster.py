@@ -1,4 +1,4 @@
-"""Three nodes lose all their disks, and a new cluster restores them with the commands of broker/docs/backup.md.
+"""Three nodes lose all their disks, and a new cluster restores them with the commands of common/docs/backup.md.
 
 STORE is `directory` (the default), `azurite`, or a kind of server in tests/support/s3_server.py.
 """

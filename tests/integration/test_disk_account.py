@@ -1,4 +1,4 @@
-"""The account of a disk, and the work that it admits. The expected values are from broker/docs/disks.md."""
+"""The account of a disk, and the work that it admits. The expected values are from common/docs/operations.md."""
 import concurrent.futures
 import contextlib
 import functools

@@ -1,5 +1,5 @@
 """Values outside the node's file that would be ignored or misread. Source: "Settings without effect" in
-broker/docs/configuration.md, and the AWS SDKs' reference of service-specific endpoints."""
+common/docs/configuration.md, and the AWS SDKs' reference of service-specific endpoints."""
 
 import subprocess
 

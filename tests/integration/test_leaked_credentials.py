@@ -1,4 +1,4 @@
-"""The procedures of broker/docs/security.md for leaked credentials, and secrets in the process list."""
+"""The procedures of common/docs/security.md for leaked credentials, and secrets in the process list."""
 import base64
 import os
 import re

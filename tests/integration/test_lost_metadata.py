@@ -1,4 +1,4 @@
-"""Nodes lose every copy of the metadata, and an operator follows the programs' advice (broker/docs/runbooks.md)."""
+"""Nodes lose every copy of the metadata, and an operator follows the programs' advice (common/docs/runbooks.md)."""
 import os
 import re
 import shlex

@@ -1,4 +1,4 @@
-"""The names in the metrics of a node with an authorizer. Source: "Names and ACLs" in broker/docs/monitoring.md."""
+"""The names in the metrics of a node with an authorizer. Source: "Names and ACLs" in common/docs/monitoring.md."""
 
 import base64
 import concurrent.futures

@@ -1,4 +1,4 @@
-"""A node without an authorizer in a cluster with ACLs. Source: "ACLs" in broker/docs/security.md."""
+"""A node without an authorizer in a cluster with ACLs. Source: "ACLs" in common/docs/security.md."""
 
 import subprocess
 

@@ -1,4 +1,4 @@
-"""The histories of real nodes. The expectations are those of broker/docs/history.md; see also tests/broker/test_history.c."""
+"""The histories of real nodes. The expectations are those of common/docs/monitoring.md; see also tests/broker/test_history.c."""
 import signal
 
 import pytest

@@ -1,6 +1,6 @@
 """Upgrades clusters of the releases before 0.13.0 by stopping all nodes, and refuses their running nodes.
 
-Source: "From an older release" in broker/docs/operations.md.
+Source: "From an older release" in common/docs/upgrading.md.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Follows broker/docs/operations.md and the runbooks on nodes that are configured by hand, with the commands of those pages."""
+"""Follows common/docs/operations.md and the runbooks on nodes that are configured by hand, with the commands of those pages."""
 import os
 import re
 import shutil

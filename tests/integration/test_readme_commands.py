@@ -20,7 +20,7 @@ UNSHARE = ['unshare', '--net', '--pid', '--kill-child', '--mount-proc'] + (['--m
 
 
 def readme_script():
-    pages = (ROOT / 'README.md').read_text() + (ROOT / 'broker/docs/tour.md').read_text()
+    pages = (ROOT / 'README.md').read_text() + (ROOT / 'common/docs/tour.md').read_text()
     blocks = re.findall(r'^```sh\n(.*?)^```', pages, re.MULTILINE | re.DOTALL)
     script, checks = re.subn(r'(?m)^(.*?) +# prints (.*)$', r'output=$(\1); test "$output" = "\2"', ''.join(blocks))
     assert checks > 0, 'the pages have no command with a "# prints" comment'

@@ -1,4 +1,4 @@
-"""The roles of `user provision`, in a cluster of `cluster init`. Source of the expected values: "People" in broker/docs/setup.md."""
+"""The roles of `user provision`, in a cluster of `cluster init`. Source of the expected values: "People" in common/docs/setup.md."""
 import json
 import re
 import shlex

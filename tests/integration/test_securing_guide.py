@@ -1,4 +1,4 @@
-"""Follows broker/docs/securing-a-cluster.md under traffic, with the settings and commands that it reads from that page.
+"""Follows common/docs/securing-a-cluster.md under traffic, with the settings and commands that it reads from that page.
 
 Writes must continue while each node is down, and every record must be stored once and in order.
 The dynamic quorum is tested by default, and the static one too in the long suite.
@@ -17,7 +17,7 @@ from tests.support.secure_cluster_fixture import PASSWORD, log_in
 from tests.support.transactional_load import TransactionalLoad
 
 pytestmark = [pytest.mark.slow, pytest.mark.network_threads(0), pytest.mark.needs('kcat', 'openssl')]
-GUIDE = (Path(__file__).resolve().parents[2] / 'broker/docs/securing-a-cluster.md').read_text()
+GUIDE = (Path(__file__).resolve().parents[2] / 'common/docs/securing-a-cluster.md').read_text()
 
 
 def blocks(language):

@@ -1,6 +1,6 @@
 """An unclean election brings a partition back in place from the object store.
 
-Source: "Offline partitions" in broker/docs/repair.md. Release 0.10.0 cut the backup to the new leader's log instead.
+Source: "Offline partitions" in common/docs/repair.md. Release 0.10.0 cut the backup to the new leader's log instead.
 """
 import shutil
 import tempfile

@@ -1,4 +1,4 @@
-"""After a confirmed `topic purge`, a search of every file and object finds no record (broker/docs/backup.md)."""
+"""After a confirmed `topic purge`, a search of every file and object finds no record (common/docs/backup.md)."""
 import subprocess
 import tempfile
 import unittest

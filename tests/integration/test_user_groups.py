@@ -1,4 +1,4 @@
-"""ACLs for the groups in OAuth tokens. Source of the expected values: "Groups of users" in broker/docs/security.md."""
+"""ACLs for the groups in OAuth tokens. Source of the expected values: "Groups of users" in common/docs/security.md."""
 import re
 import subprocess
 import uuid

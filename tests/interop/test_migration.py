@@ -1,4 +1,4 @@
-"""Follows broker/docs/migration.md: replaces three Apache Kafka 4.4.0 nodes with barnabasd and back, under traffic.
+"""Follows common/docs/migration.md: replaces three Apache Kafka 4.4.0 nodes with barnabasd and back, under traffic.
 
 The cluster has Kafka's default feature levels, TLS, SCRAM and ACLs, and no feature is disabled. A consumer group, a share group
 and a streams group run throughout.

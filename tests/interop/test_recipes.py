@@ -1,4 +1,4 @@
-"""The recipes of broker/docs/recipes.md. The commands come from the guide, and the settings from Docker Compose's reading of the files.
+"""The recipes of common/docs/recipes.md. The commands come from the guide, and the settings from Docker Compose's reading of the files.
 
 No image is pulled. Kafka Connect runs from its jars. Karapace and Kafbat UI are in no package registry, so their tests check that
 the logins work with other clients, and that the guide grants the rights with which the two were tried by hand.

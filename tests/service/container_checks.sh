@@ -87,7 +87,7 @@ check_installation() {
     run dpkg -i /packages/*.deb
     [ "$(property '' ActiveState)/$(property '' UnitFileState)" = inactive/disabled ] || fail 'the package started the service'
     [ "$(stat -c '%U:%G %a' /etc/barnabas/broker.ini)" = 'root:barnabas 640' ] || fail 'broker.ini has the wrong owner or mode'
-    run ls /usr/share/{man/man1/barnabas.1.gz,man/man8/barnabasd.8.gz,doc/barnabas/guide.md,barnabas/monitoring/alerts.yml} \
+    run ls /usr/share/{man/man1/barnabas.1.gz,man/man8/barnabasd.8.gz,doc/barnabas{,d}/{README,console,alerts,json-fields,metrics}.md,barnabas/monitoring/alerts.yml} \
         /usr/share/{bash-completion/completions/,zsh/vendor-completions/_}barnabas{,d}
     run zgrep -q 'first release' /usr/share/doc/barnabasd/changelog.gz
     [ "$(dpkg-query -W -f '${Maintainer}' barnabasd)" = 'Package Test <builder@example.org>' ] || fail 'the package has the wrong maintainer'

@@ -1,4 +1,4 @@
-"""A cluster from `cluster init` on blank hosts, with applications, and an operator who follows broker/docs/runbooks.md."""
+"""A cluster from `cluster init` on blank hosts, with applications, and an operator who follows common/docs/runbooks.md."""
 import json
 import re
 import shutil

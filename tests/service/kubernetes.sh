@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the Helm chart on three kubelets, as broker/docs/kubernetes.md describes.
+# Runs the Helm chart on three kubelets, as common/docs/kubernetes.md describes.
 #
 #   tests/service/kubernetes.sh BUILD [COMMAND...]
 #

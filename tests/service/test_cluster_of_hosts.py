@@ -1,4 +1,4 @@
-"""Follows broker/docs/setup.md on blank hosts with systemd and the Debian packages."""
+"""Follows common/docs/setup.md on blank hosts with systemd and the Debian packages."""
 import itertools
 import json
 import ssl

@@ -123,7 +123,7 @@ def test_the_readme_links_to_the_guides_in_the_tarball(tmp_path):
 
 
 def test_the_guide_shows_a_record_after_four_commands():
-    root, commands = Root('bullseye'), documented_commands('broker/docs/installing.md', 'The tarball')
+    root, commands = Root('bullseye'), documented_commands('common/docs/installing.md', 'The tarball')
     assert len(commands) <= 4
     shutil.rmtree(root.path / 'links')
     shutil.copy(find_package(), root.path / 'home')

@@ -1,4 +1,4 @@
-"""Replaces a live host and follows broker/docs/credentials.md, on hosts with systemd and the Debian packages, under traffic."""
+"""Replaces a live host and follows common/docs/credentials.md, on hosts with systemd and the Debian packages, under traffic."""
 import itertools
 import os
 import subprocess

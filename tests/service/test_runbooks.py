@@ -1,4 +1,4 @@
-"""A drill for each runbook of broker/docs/runbooks.md, on hosts with systemd and the Debian packages, under traffic."""
+"""A drill for each runbook of common/docs/runbooks.md, on hosts with systemd and the Debian packages, under traffic."""
 import re
 import shutil
 import subprocess

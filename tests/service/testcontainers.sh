@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the recipes for Testcontainers and compose in broker/docs/testing-applications.md against the image, on Podman.
+# Runs the recipes for Testcontainers and compose in common/docs/testing-applications.md against the image, on Podman.
 #
 #   tests/service/testcontainers.sh BUILD [java|python|go|js|rust|compose...]
 #
@@ -19,7 +19,7 @@ need() { hash "$@" || skip "install $*, or name only the other recipes"; }
 
 # print_recipe LANGUAGE: fails if the page has no such code block.
 print_recipe() {
-    sed -n '/^## Testcontainers/,$p' "$ROOT/broker/docs/testing-applications.md" | sed -n '/^```'"$1"'$/,/^```$/p' | grep -v '^```'
+    sed -n '/^## Testcontainers/,$p' "$ROOT/common/docs/testing-applications.md" | sed -n '/^```'"$1"'$/,/^```$/p' | grep -v '^```'
 }
 
 # copy_project LANGUAGE FILE: copies the project to the current directory, and inserts the recipe into FILE.

@@ -1,10 +1,10 @@
-"""Reads the numbered steps of a page in broker/docs, so that tests run the commands that operators read."""
+"""Reads the numbered steps of a page in common/docs, so that tests run the commands that operators read."""
 import re
 import shlex
 import textwrap
 from pathlib import Path
 
-DOCS = Path(__file__).resolve().parents[2] / 'broker/docs'
+DOCS = Path(__file__).resolve().parents[2] / 'common/docs'
 
 
 def section(page, heading):

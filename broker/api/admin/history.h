@@ -1,4 +1,4 @@
-/* DescribeHistory and AcknowledgeLosses, two private APIs (broker/docs/history.md). */
+/* DescribeHistory and AcknowledgeLosses, two private APIs (common/docs/monitoring.md). */
 #pragma once
 
 struct describe_statistics_response_broker;

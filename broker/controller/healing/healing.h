@@ -1,5 +1,5 @@
 /* Self-healing: the active controller rebuilds lost replicas, adds missing ones, and drains, fills
- * and rebalances brokers, with ordinary reassignments (KIP-455). See broker/docs/repair.md.
+ * and rebalances brokers, with ordinary reassignments (KIP-455). See common/docs/repair.md.
  *
  * Everything that must survive a failover is a row of the metadata (metadata/stored_tables.h).
  * Requests only write rows, and a loop compares the rows with the cluster. Event-loop thread only.

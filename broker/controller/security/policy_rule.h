@@ -1,4 +1,4 @@
-/* One rule of a tenant policy: its syntax, and its verdict on a topic. broker/docs/policies.md
+/* One rule of a tenant policy: its syntax, and its verdict on a topic. common/docs/tenants.md
  * lists the rules. Event-loop thread only. */
 #pragma once
 

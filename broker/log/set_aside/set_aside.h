@@ -1,4 +1,4 @@
-/* The list of the data that a log directory keeps outside its logs (docs/repair.md).
+/* The list of the data that a log directory keeps outside its logs (common/docs/repair.md).
  *
  * The files' names are the only durable state, and the list is rebuilt from them at each start.
  * This module finds, measures and erases the items. Its reviewer, which has the cluster's metadata,

@@ -1,4 +1,4 @@
-# A private API: ends the receiving broker's report of the losses that an operator has seen (broker/docs/history.md).
+# A private API: ends the receiving broker's report of the losses that an operator has seen (common/docs/monitoring.md).
 # Only brokers report losses. Send it to each one that does, with the values of the DescribeHistory response that was shown,
 # so that it covers no later loss. It needs ALTER on the cluster and no quorum, is idempotent, and cannot be undone.
 # Errors: INVALID_REQUEST if the broker has restarted since that response, or has no such loss.

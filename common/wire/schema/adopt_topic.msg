@@ -1,4 +1,4 @@
-# A private API: creates a topic whose replicas are the brokers' strays (broker/docs/runbooks.md). It needs ALTER on the cluster, and can be repeated.
+# A private API: creates a topic whose replicas are the brokers' strays (common/docs/runbooks.md). It needs ALTER on the cluster, and can be repeated.
 # Errors: TOPIC_ALREADY_EXISTS; UNSUPPORTED_VERSION in a mixed cluster; POLICY_VIOLATION; INVALID_REQUEST and those of CreateTopics.
 request adopt_topic_request versions 0 flexible 0- key 20025
   name string 0-  # Empty adopts nothing, but lets the cluster create topics automatically again.

@@ -1,4 +1,4 @@
-# A private API: sets or deletes up to 1000 rules of tenant policies (broker/docs/policies.md). Any
+# A private API: sets or deletes up to 1000 rules of tenant policies (common/docs/tenants.md). Any
 # broker forwards it to the active controller. It needs ALTER on the cluster.
 # An invalid rule fails the request with INVALID_REQUEST, and nothing changes.
 request alter_policies_request versions 0 flexible 0- key 20015

@@ -1,4 +1,4 @@
-# A private API: reads the history of the receiving node, newest event first (broker/docs/history.md).
+# A private API: reads the history of the receiving node, newest event first (common/docs/monitoring.md).
 # Broker and controller listeners serve it, without a quorum. It needs DESCRIBE on the cluster; the response omits the
 # events, names and texts for which the caller lacks further rights. The enums are in common/base/history_kinds.h.
 request describe_history_request versions 0 flexible 0- key 20027

@@ -1,4 +1,4 @@
-# A private API: lists the rules of all tenant policies (broker/docs/policies.md), at most 8192. Any
+# A private API: lists the rules of all tenant policies (common/docs/tenants.md), at most 8192. Any
 # broker forwards it to the active controller. It needs DESCRIBE_CONFIGS on the cluster.
 request describe_policies_request versions 0 flexible 0- key 20014
 response describe_policies_response versions 0 flexible 0- key 20014

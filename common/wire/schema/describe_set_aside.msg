@@ -1,4 +1,4 @@
-# A private API: the set-aside items of the receiving broker (broker/docs/repair.md), or their totals.
+# A private API: the set-aside items of the receiving broker (common/docs/repair.md), or their totals.
 # It needs DESCRIBE on the cluster, and omits the topics that the caller may not DESCRIBE.
 request describe_set_aside_request versions 0 flexible 0- key 20019
   topic string 0-  # Only the items of this name. Empty selects all.

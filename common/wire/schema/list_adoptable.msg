@@ -1,4 +1,4 @@
-# A private API: the receiving broker's strays whose topic ids the metadata does not know (broker/docs/runbooks.md).
+# A private API: the receiving broker's strays whose topic ids the metadata does not know (common/docs/runbooks.md).
 # It needs ALTER on the cluster. Unlike DescribeSetAside it omits no topic, because a hidden transaction log would abort committed transactions.
 request list_adoptable_request versions 0 flexible 0- key 20023
 response list_adoptable_response versions 0 flexible 0- key 20023

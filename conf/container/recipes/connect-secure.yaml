@@ -1,4 +1,4 @@
-# A Kafka Connect worker at 127.0.0.1:8083, for a cluster with TLS and SCRAM; see broker/docs/recipes.md.
+# A Kafka Connect worker at 127.0.0.1:8083, for a cluster with TLS and SCRAM; see common/docs/recipes.md.
 # Copy this file to the directory in which `barnabas user provision connect` has written its files.
 name: barnabas-connect
 

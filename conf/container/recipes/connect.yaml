@@ -1,4 +1,4 @@
-# A Kafka Connect worker at 127.0.0.1:8083, with the three nodes of ../compose.yaml; see broker/docs/recipes.md.
+# A Kafka Connect worker at 127.0.0.1:8083, with the three nodes of ../compose.yaml; see common/docs/recipes.md.
 #
 #   docker compose -f conf/container/recipes/connect.yaml up
 name: barnabas

@@ -1,4 +1,4 @@
-# The schema registry Karapace at 127.0.0.1:8081, for a cluster with TLS and SCRAM; see broker/docs/recipes.md.
+# The schema registry Karapace at 127.0.0.1:8081, for a cluster with TLS and SCRAM; see common/docs/recipes.md.
 # Copy this file to the directory in which `barnabas user provision registry` has written its files.
 name: barnabas-registry
 

@@ -1,4 +1,4 @@
-# The schema registry Karapace at 127.0.0.1:8081, with the three nodes of ../compose.yaml; see broker/docs/recipes.md.
+# The schema registry Karapace at 127.0.0.1:8081, with the three nodes of ../compose.yaml; see common/docs/recipes.md.
 #
 #   docker compose -f conf/container/recipes/registry.yaml up
 name: barnabas

@@ -1,4 +1,4 @@
-# Kafbat UI at http://127.0.0.1:8080, read-only, for a cluster with TLS and SCRAM; see broker/docs/recipes.md.
+# Kafbat UI at http://127.0.0.1:8080, read-only, for a cluster with TLS and SCRAM; see common/docs/recipes.md.
 # Copy this file to the directory in which `barnabas user provision ui` has written its files.
 name: barnabas-ui
 

@@ -1,4 +1,4 @@
-# Kafbat UI at http://127.0.0.1:8080, with the three nodes of ../compose.yaml; see broker/docs/recipes.md.
+# Kafbat UI at http://127.0.0.1:8080, with the three nodes of ../compose.yaml; see common/docs/recipes.md.
 #
 #   docker compose -f conf/container/recipes/ui.yaml up
 name: barnabas

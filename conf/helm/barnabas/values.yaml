@@ -1,4 +1,4 @@
-# The guide is broker/docs/kubernetes.md. The broker's settings are not here: use `barnabas cluster init --config`.
+# The guide is common/docs/kubernetes.md. The broker's settings are not here: use `barnabas cluster init --config`.
 
 # Required. `barnabas cluster init --kubernetes --out DIR` writes this section to DIR/values.yaml.
 cluster: {}
@@ -67,7 +67,7 @@ env: []
 volumes: []
 volumeMounts: []
 
-# A Deployment that copies topics from another cluster into this one; see console/docs/mirror.md. Its pod shares the values image,
+# A Deployment that copies topics from another cluster into this one; see common/docs/mirror.md. Its pod shares the values image,
 # imagePullSecrets, nodeSelector, tolerations, priorityClassName and podSecurityContext with the brokers.
 mirror:
   enabled: false

@@ -491,7 +491,7 @@ static const struct health_condition table[] = {
                 "{{ $value | humanizeDuration }}.",
             .runbook = "All requests to the node are delayed. Check the host for CPU limits and "
                 "swapping. If the node is simply busy, run `barnabas cluster balance-leaders`, "
-                "or [limit the heaviest client](event-loop.md#relieving-a-full-loop)."}},
+                "or [limit the heaviest client](monitoring.md#relieving-a-full-loop)."}},
     [MODEL_REASON_SLOW_DISK] = {
         .key = "disk_slow", .severity = MODEL_HEALTH_WARNING,
         .what = "brokers disk-bound",
@@ -505,7 +505,7 @@ static const struct health_condition table[] = {
             .summary = "The disk of {{ $labels.path }} on {{ $labels.instance }} has stopped "
                 "responding.",
             .runbook = "A file operation did not return; the node's log names it. Other replicas "
-                "have [taken over](disks.md#hung-disks) where they could. Check `dmesg`, the "
+                "have [taken over](repair.md#hung-disks) where they could. Check `dmesg`, the "
                 "device or its network, and whether a snapshot tool has frozen the file system. "
                 "No restart is needed afterwards."},
         .alerts[1] = {.name = "BarnabasSlowFsync",
@@ -540,14 +540,14 @@ static const struct health_condition table[] = {
             .runbook = "The broker in the `peer` label is not fenced, but its requests do not "
                 "reach this one. Check the network and the firewall rules between it and this "
                 "broker's inter-broker listener. See [Broken links between "
-                "brokers](operations.md#broken-links-between-brokers)."},
+                "brokers](replication.md#broken-links-between-brokers)."},
         .alerts[1] = {.name = "BarnabasLinkDown", .duration = "2m",
             .expr = "sum without (instance) (barnabas_link_down) > 0",
             .summary = "{{ $value }} nodes cannot connect to {{ $labels.role }} "
                 "{{ $labels.peer }}.",
             .runbook = "New connections to that node fail, so the next failover or restart may "
                 "cause an outage. `barnabas cluster describe --links` shows both ends and the "
-                "cause. See [Link probes](operations.md#link-probes)."}},
+                "cause. See [Link probes](replication.md#link-probes)."}},
     [MODEL_REASON_AT_MIN_ISR] = {
         .key = "at_min_isr", .severity = MODEL_HEALTH_WARNING,
         .what = "partitions at min ISR",
@@ -746,7 +746,7 @@ static const struct health_condition table[] = {
         .what = "possible second clusters",
         .cause = "a controller among the bootstrap servers is not part of this cluster",
         .advice = "start that controller, or correct controller.quorum.bootstrap.servers; if "
-            "both have a cluster, see BarnabasSecondCluster in monitoring.md",
+            "both have a cluster, see BarnabasSecondCluster in alerts.md",
         .alerts[0] = {.name = "BarnabasSecondCluster", .duration = "15m",
             .expr = "barnabas_configuration_problem{problem=\"second_cluster\"} > 0",
             .summary = "{{ $labels.instance }} may lead a second cluster.",
@@ -784,8 +784,8 @@ static const struct health_condition table[] = {
             .expr = "barnabas_configuration_problem{problem=\"certificate_not_loaded\"} > 0",
             .summary = "{{ $labels.instance }} has refused its new TLS files.",
             .runbook = "`barnabas cluster check` names the listener and the cause. A "
-                "[renewal](security.md#tls) that changes the certificate's names needs a "
-                "restart."}},
+                "[renewal](security.md#renewing-certificates) that changes the "
+                "certificate's names needs a restart."}},
     [MODEL_REASON_TWO_VOTERS] = {
         .key = "two_voters", .severity = MODEL_HEALTH_WARNING,
         .what = "voters missing",
@@ -797,8 +797,8 @@ static const struct health_condition table[] = {
             .expr = "max by (job) (kafka_server_raft_metrics_number_of_voters) == 2 and "
                 "count by (job) (kafka_server_raft_metrics_number_of_voters) > 2",
             .summary = "{{ $labels.job }} has only two voters, which tolerate no failure.",
-            .runbook = "[Promote a broker](setup.md#replacing-a-live-host), or [add a "
-                "voter](operations.md#removing-a-broker) by hand."}},
+            .runbook = "[Promote a broker](operations.md#replacing-a-live-host), or [add a "
+                "voter](setup-by-hand.md#adding-a-voter) by hand."}},
     [MODEL_REASON_SPACE_WAIT] = {
         .key = "waiting_for_disk_space", .severity = MODEL_HEALTH_WARNING,
         .what = "disks too full for a move or restore",
@@ -810,7 +810,7 @@ static const struct health_condition table[] = {
             .expr = "barnabas_log_dir_waiting_bytes > 0",
             .summary = "A move or a restore waits for space in {{ $labels.path }} on "
                 "{{ $labels.instance }}.",
-            .runbook = "A move or a restore [does not fit](disks.md#disk-space), and waits "
+            .runbook = "A move or a restore [does not fit](operations.md#disk-space), and waits "
                 "so that producers keep their space. `barnabas broker list --dirs` shows what uses "
                 "the disk. Free some space or cancel the work. For a restore, `barnabas topic "
                 "purge` also helps."}},
@@ -877,7 +877,8 @@ static const struct health_condition table[] = {
                 "use!=\"fetch_sessions\"}[10m])) > 0",
             .summary = "{{ $labels.instance }} rejects or disconnects clients that use too much "
                 "memory.",
-            .runbook = "A principal has reached its [share of memory](security.md#limits), or "
+            .runbook = "A principal has reached its [share of "
+                "memory](tenants.md#limits-on-clients), or "
                 "all clients together have reached the budget. The log names the principal, the "
                 "use and the setting. Look for a client that leaks groups, producers or "
                 "connections, or else raise the setting, which needs no restart."},
@@ -885,7 +886,7 @@ static const struct health_condition table[] = {
             .expr = "barnabas_continuous_client_failures{kind=\"exhausted limit\"} > 0",
             .summary = "{{ $labels.instance }} keeps refusing clients because of a shared limit.",
             .runbook = "`barnabas client list --failures` names the "
-                "[limit](security.md#limits), and "
+                "[limit](tenants.md#limits-on-clients), and "
                 "`barnabas client list` shows each client's connections."}},
     [MODEL_REASON_WRITES_FAIL] = {
         .key = "writes_failing", .severity = MODEL_HEALTH_WARNING,
@@ -912,7 +913,7 @@ static const struct health_condition table[] = {
             .runbook = "The node cannot take much more work, whatever its number of cores. "
                 "`barnabas cluster check` names the clients and topics that fill the loop, and "
                 "the settings that would help. See "
-                "[A full event loop](event-loop.md)."}},
+                "[A full event loop](monitoring.md#a-full-event-loop)."}},
     [MODEL_REASON_DISK_AT_LIMIT] = {
         .key = "disk_at_limit", .severity = MODEL_HEALTH_WARNING,
         .what = "disks at their limit",
@@ -924,7 +925,7 @@ static const struct health_condition table[] = {
             .summary = "The disk of {{ $labels.path }} on {{ $labels.instance }} is at its limit.",
             .runbook = "`barnabas cluster check` shows the device's requests and bytes per second. "
                 "Compare them with the volume's limits, and raise the one that is reached; see "
-                "[Sizing a disk](disks.md#sizing-a-disk). If a reassignment is running, slow it "
+                "[Sizing a disk](sizing.md#sizing-a-disk). If a reassignment is running, slow it "
                 "down with `barnabas cluster throttle RATE`."}},
     [MODEL_REASON_FILE_DESCRIPTORS] = {
         .key = "file_descriptors_low", .severity = MODEL_HEALTH_WARNING,
@@ -951,7 +952,7 @@ static const struct health_condition table[] = {
             .summary = "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its "
                 "memory for topics.",
             .runbook = "Existing topics keep working, but new ones may be "
-                "[refused](configuration.md#how-many-partitions-fit). Delete unused topics, move "
+                "[refused](sizing.md#how-many-partitions-fit). Delete unused topics, move "
                 "replicas to other brokers, or restart the node with more memory."}},
     [MODEL_REASON_REMOTE_READS] = {
         .key = "remote_reads_failing", .severity = MODEL_HEALTH_WARNING,
@@ -992,7 +993,8 @@ static const struct health_condition table[] = {
             .summary = "The log of {{ $labels.instance }} lacks audit lines.",
             .runbook = "The node's standard error is a closed pipe or a file on a full disk, or "
                 "its reader does not keep up. Free the space, or speed up the reader; a closed "
-                "pipe needs a restart of the node. The node's [history](history.md) has the "
+                "pipe needs a restart of the node. The node's "
+                "[history](monitoring.md#history) has the "
                 "events: see `barnabas cluster describe --events`, and add `--user '*'` for "
                 "logins, denials, reads and writes."}},
     [MODEL_REASON_SCRUB_STALLED] = {
@@ -1021,7 +1023,7 @@ static const struct health_condition table[] = {
                 "expired tombstones or transaction markers. Search the leader's log for \"has "
                 "not compacted\" to find that broker. Start it, check that its log cleaner runs, "
                 "or reassign its replicas. The wait [has a "
-                "limit](operations.md#compaction-and-offline-replicas)."}},
+                "limit](replication.md#compaction-and-offline-replicas)."}},
     [MODEL_REASON_COMPACTION_STALLED] = {
         .key = "compaction_stalled", .severity = MODEL_HEALTH_WARNING,
         .what = "compaction stalled",

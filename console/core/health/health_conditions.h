@@ -1,6 +1,6 @@
 /* The one definition of health. A row has a condition's severity, texts, detection, view and alert
  * rules. `cluster check` and the overview read the table, and conf/monitoring/alerts.yml and the
- * end of broker/docs/monitoring.md are generated from it.
+ * output of `barnabas --help=alerts` are generated from it.
  *
  * To add a condition, add a row to the `conditions` of its feature, a list that ends with {}. One
  * about Kafka's own objects that the core must name gets an id in enum model_reason_id and a row in
@@ -16,7 +16,7 @@ struct health_alert {
     const char *duration; /* The rule's `for`, such as "5m", or NULL to fire at once. */
     const char *expr;     /* PromQL. */
     const char *summary;  /* One sentence, as a Prometheus template. */
-    const char *runbook;  /* One paragraph of Markdown. Links are relative to broker/docs. */
+    const char *runbook;  /* One paragraph of Markdown. Links are relative to common/docs. */
 };
 
 enum { HEALTH_MAX_ALERTS = 4 };

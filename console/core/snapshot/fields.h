@@ -1,6 +1,6 @@
 /* Describes every field of a snapshot in one table row (see field_row.h and fields/rows.h). The
  * rows drive initial values, model_copy(), recordings, redaction, columns, CSV, JSON and
- * docs/json.md. */
+ * the JSON reference. */
 #pragma once
 
 #include "common/base/prelude.h"
@@ -90,7 +90,7 @@ struct field {
         *key; /* Names the field in JSON and in views, or is NULL. A JSON key never changes. */
     enum field_unit unit;
     const char *heading;     /* Of its column, or NULL. */
-    const char *description; /* For docs/json.md. JSON has the field only if this is set. */
+    const char *description; /* For --help=json. JSON has the field only if this is set. */
     struct field_value (*get)(const struct field_source *at); /* If NULL, the member is read. */
     bool is_exact_in_json; /* Its key has null in place of a lower bound. */
     const char *after;     /* For a feature's row, the key of the object's row before it. */

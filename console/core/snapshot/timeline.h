@@ -1,4 +1,4 @@
-/* The merged histories of the nodes (broker/docs/history.md). A timeline is immutable, and
+/* The merged histories of the nodes (common/docs/monitoring.md). A timeline is immutable, and
  * snapshots share it until a node reports a new event. Event-loop thread only. */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* The filter language of the `/` prompt and of --filter; docs/lists.md describes it.
+/* The filter language of the `/` prompt and of --filter; console.md describes it.
  *
  * A filter is a list of terms, all of which must hold. A term is a comparison, such as size>1GB,
  * or a pattern. The names and units come from a table's columns and from its field table. */

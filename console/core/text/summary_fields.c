@@ -213,7 +213,7 @@ GETTER(get_reason_severity, model_severity_name(it->severity))
 GETTER(get_reason_count, it->count != 0 ? it->count : MODEL_NONE)
 static struct field_table reason_fields = TABLE(
     {DERIVED(get_reason_key), JSON("key", TEXT,
-        "The stable key of the [condition](../../broker/docs/monitoring.md#health-conditions)")},
+        "The stable key of the [condition](alerts.md#health-conditions)")},
     {DERIVED(get_reason_severity), JSON("severity", TEXT,
         "`critical`, `warning`, `notice` (informational) or `unknown` (the data could not be "
         "read)")},

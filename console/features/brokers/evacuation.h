@@ -1,4 +1,4 @@
-/* Evacuations that the controller runs (broker/docs/leader-moves.md). An action stores or clears
+/* Evacuations that the controller runs (common/docs/leaders.md). An action stores or clears
  * the broker's mark, and then only watches the leaders move. */
 #pragma once
 

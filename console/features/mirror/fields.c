@@ -26,7 +26,7 @@ struct field_table mirror_fields = TABLE(
     {DERIVED(get_source_topic), JSON("source_topic_id", TEXT,
         "The topic's id there; `null` if the source has no topic ids")},
     {DERIVED(get_state), OUTPUT("state", TEXT, "state",
-        "The worst [state](../../broker/docs/monitoring.md#mirrors) of a partition: "
+        "The worst [state](monitoring.md#mirrors) of a partition: "
         "`following`, `starting`, `first-copy`, `behind`, `incomplete`, `retrying`, `stopped` or "
         "`silent`")},
     {DERIVED(get_state_partitions),

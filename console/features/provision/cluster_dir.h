@@ -1,4 +1,4 @@
-/* The directory of `cluster init` (broker/docs/setup.md lists its files).
+/* The directory of `cluster init` (common/docs/setup.md lists its files).
  *
  * Happy path: lock the directory -> read cluster.json -> apply the request -> prepare every file in
  * memory -> write them all into .unfinished.json -> write those that differ -> remove that file.

@@ -1,5 +1,5 @@
 /* Rebuilds a lost directory from copies of the hosts' /etc/barnabas ("Lost cluster directory" in
- * broker/docs/runbooks.md).
+ * common/docs/runbooks.md).
  *
  * The hosts have the layout, the nodes' password, their keys and the revocations. They have no key
  * of a CA, and of the other passwords at most hashes. So the result has new passwords, and accepts

@@ -1,5 +1,5 @@
 /* The passwords of a cluster, the certificates that its hosts have ever had, and the stages of a
- * rotation (broker/docs/credentials.md). Nothing here does I/O, except for drawing random numbers.
+ * rotation (common/docs/credentials.md). Nothing here does I/O, except for drawing random numbers.
  *
  * A node with the files of one stage works with nodes of the stage before and of the stage after.
  */

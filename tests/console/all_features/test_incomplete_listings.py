@@ -1,4 +1,4 @@
-"""Runs every listing in every format against each kind of gap. The rules are in console/docs/guide.md, "Incomplete output"."""
+"""Runs every listing in every format against each kind of gap. The rules are in common/docs/scripting.md, "Incomplete output"."""
 import concurrent.futures
 import csv
 import json

@@ -1,5 +1,6 @@
 /* Gives running actions random sequences of the events that their callers can deliver. No sequence
- * may make an illegal transition, which is an assertion, or break a rule of ARCHITECTURE.md. */
+ * may make an illegal transition, which is an assertion, or break a rule of
+ * console/ARCHITECTURE.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

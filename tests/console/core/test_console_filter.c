@@ -1,4 +1,4 @@
-/* Tests the filter language against console/docs/lists.md. */
+/* Tests the filter language against "Filters" in common/docs/console.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* Tests the diagnosis of a group: from tables of facts, and from simulated consumers that work
  * through one partition at a time, as those of Java 4.4.0 and librdkafka do.
  *
- * Source: console/docs/consumer-lag.md. */
+ * Source: common/docs/groups.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-"""Filters, the options of the list commands and bulk changes, as console/docs/lists.md describes them."""
+"""Filters, the options of the list commands and bulk changes, as common/docs/scripting.md describes them."""
 import fcntl
 import glob
 import json

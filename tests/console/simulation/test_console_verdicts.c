@@ -4,7 +4,7 @@
  *     test_console_verdicts [FIRST_SEED COUNT]      With one seed, it prints every change of
  * verdict.
  *
- * Source: console/docs/guide.md, "Scripting". */
+ * Source: common/docs/scripting.md, "Health checks". */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -7,7 +7,7 @@ import re
 
 from .compare_responses import outcomes
 
-PAGES = ['../../../broker/docs/compatibility.md', 'corner-cases.md']
+PAGES = ['../../../common/docs/compatibility.md', 'corner-cases.md']
 EXAMPLE_CHARS = 700
 
 

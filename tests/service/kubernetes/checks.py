@@ -1,4 +1,4 @@
-"""Follows broker/docs/kubernetes.md under traffic. cluster.sh has started Kubernetes."""
+"""Follows common/docs/kubernetes.md under traffic. cluster.sh has started Kubernetes."""
 import concurrent.futures
 import contextlib
 import json

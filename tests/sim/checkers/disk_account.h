@@ -1,4 +1,4 @@
-/* Checks each broker's account of its disk (broker/docs/disks.md). */
+/* Checks each broker's account of its disk (common/docs/operations.md). */
 #pragma once
 
 #include "tests/sim/simulation.h"

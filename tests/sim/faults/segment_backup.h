@@ -1,5 +1,5 @@
 /* Undoes damage to __remote_log_metadata that no replica can repair, from a copy taken just before
- * the fault. No operator has such a copy: broker/docs/repair.md advises DeleteRecords, after which
+ * the fault. No operator has such a copy: common/docs/repair.md advises DeleteRecords, after which
  * the checkers would not know the remote segments. The summary counts these seeds. */
 #pragma once
 

@@ -1,9 +1,9 @@
 /* After the last fault, the operator does what the guides advise, but only for excused losses:
  *
- * - It skips a range that no replica can repair ("Skipping a range" in broker/docs/repair.md).
+ * - It skips a range that no replica can repair ("Skipping a range" in common/docs/repair.md).
  * - It deletes the lost first records of a tiered log, as the broker's warning advises.
  * - It lets a follower with a conflict truncate, and then removes that permission ("A follower has
- *   records that its leader lacks" in broker/docs/repair.md).
+ *   records that its leader lacks" in common/docs/repair.md).
  * - It aborts a transaction that hangs, because its marker or its coordinator's state was lost.
  *
  * It ignores the responses, and repeats a request while the brokers' state calls for it. */

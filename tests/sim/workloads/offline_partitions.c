@@ -1,4 +1,4 @@
-/* The operator of "Offline partitions" in broker/docs/repair.md. Once the faults have ended and
+/* The operator of "Offline partitions" in common/docs/repair.md. Once the faults have ended and
  * all brokers run, it requests an unclean election for any partition, internal ones included, whose
  * candidates have all lost their log directory. It also accepts the loss of records that a leader
  * cannot load, because their remote log metadata is lost. Every other partition must recover by

@@ -1,5 +1,5 @@
 /* The memory that groups charge to their clients, and what a client at its share can still do. The
- * errors suit the Java client of Kafka 4.3.1 and librdkafka 2.15; see broker/docs/security.md. */
+ * errors suit the Java client of Kafka 4.3.1 and librdkafka 2.15; see common/docs/tenants.md. */
 #include <malloc.h>
 #include <stdio.h>
 

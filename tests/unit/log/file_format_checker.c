@@ -1,4 +1,5 @@
-/* Validates a partition's files against FORMAT.md without using the log module's own readers. */
+/* Validates a partition's files against broker/log/FORMAT.md, without using the log module's own
+ * readers. */
 #include <endian.h>
 #include <setjmp.h>
 #include <stdarg.h>

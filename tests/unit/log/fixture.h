@@ -116,8 +116,8 @@ bool fixture_check(struct log_fixture *fx);
 /* Asserts that the log matches the model byte for byte. Returns false if the node crashed. */
 bool fixture_check_exact(struct log_fixture *fx);
 void fixture_clear_model(struct log_fixture *fx); /* Empties the reference model. */
-/* Asserts that the files of a cleanly closed partition follow FORMAT.md and that the indexes match
- * the segments. */
+/* Asserts that the files of a cleanly closed partition follow broker/log/FORMAT.md and that the
+ * indexes match the segments. */
 void fixture_check_files(struct log_fixture *fx);
 /* Asserts that compaction kept the latest record of each key. Returns false if the node crashed. */
 bool fixture_check_compacted(struct log_fixture *fx);

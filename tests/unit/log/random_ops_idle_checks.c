@@ -55,7 +55,8 @@ void check_idle_state(struct scenario *s)
         /* Every segment below the log start offset must be deleted by now, unless a compaction is
          * running. */
         assert_false(due && log->activity->cleaning.compaction == NULL);
-        /* A new log keeps its recovery point at 0 while it defers its leader epochs (FORMAT.md). */
+        /* A new log keeps its recovery point at 0 while it defers its leader epochs
+     * (broker/log/FORMAT.md). */
         bool defers = log->epoch_file.is_new && log->epoch_file.is_deferred;
         assert_true(!log->created || log->entry->checkpointed_recovery_point ==
                                          (defers ? 0 : log_recoverable_end(log)));

@@ -1,4 +1,4 @@
-/* Tests the lifetime of discarded and skipped records (broker/docs/repair.md). Apache Kafka 4.4.0
+/* Tests the lifetime of discarded and skipped records (common/docs/repair.md). Apache Kafka 4.4.0
  * deletes the records that an unclean election discards. */
 #include <setjmp.h>
 #include <stdarg.h>

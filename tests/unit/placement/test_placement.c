@@ -232,7 +232,7 @@ static void test_rack_repair(void **state)
     EXPECT(RACKS, "", "1:rack>125");
 }
 
-/* Source: broker/docs/disks.md. */
+/* Source: common/docs/operations.md. */
 static void test_moves_use_the_account(void **state)
 {
     (void)state;

@@ -1,5 +1,5 @@
 /* Derives from a node's numbers whether it accepts credentials that should have ended: those of a
- * retired host, or those that a rotation replaces (broker/docs/credentials.md).
+ * retired host, or those that a rotation replaces (common/docs/credentials.md).
  *
  * The nodes report all that this needs. The cluster's directory, if the console's client file is in
  * it, adds the changes that no host has received yet. */

@@ -79,7 +79,7 @@ struct field_table client_fields = STORED_TABLE(
         JSON("group", TEXT, "The group, only for a member that is listed in place of a client")},
     {AT(is_truncated), JSON("truncated", FLAG, "The user or the client id was cut to 255 bytes")},
     {DERIVED(get_flooding),
-        JSON("flooding", FLAG, "The client [floods](guide.md#clients) a broker")},
+        JSON("flooding", FLAG, "The client [floods](console.md#clients) a broker")},
     {AT(connections), .get = get_connections,
         OUTPUT("connections", COUNT, "conns", "Open connections to all brokers")},
     {AT(active_ms), JSON("active_ms", TIME_OR_0, "The last activity")},
@@ -93,7 +93,7 @@ struct field_table client_fields = STORED_TABLE(
     {AT(error_ms), JSON("last_error.at_ms", TIME, "The error's time")},
     {DERIVED(get_reported), .of = &client_fields, JSON("reported", SECTION,
         "`null`, or what the client has [measured "
-        "itself](../../broker/docs/monitoring.md#client-telemetry)")},
+        "itself](monitoring.md#client-telemetry)")},
     {AT(reported_ms), JSON("reported.at_ms", TIME, "The report's time")},
     {MEMBER(reported_milli[CLIENT_REPORTED_LATENCY_AVG_MS]),
         OUTPUT("reported.latency_avg_ms", MILLI, "latency ms", "Mean request latency")},
@@ -118,7 +118,7 @@ GETTER(get_last_age, model_age_ms(m, it->last_ms))
 struct field_table client_failure_fields = STORED_TABLE(
     {AT(broker), OUTPUT("broker", BROKER, "broker", "The reporting broker")},
     {AT(kind), .get = get_failure_kind,
-        OUTPUT("kind", TEXT, "kind", "The [kind of failure](guide.md#failing-clients)")},
+        OUTPUT("kind", TEXT, "kind", "The [kind of failure](console.md#failing-clients)")},
     {AT(state), .get = get_failure_state,
         OUTPUT("state", TEXT, "state", "`brief`, `repeated`, `continuous` or `ended`")},
     {AT(client_id), OUTPUT("client_id", TEXT, "client id", "The client id")},

@@ -162,8 +162,8 @@ GETTER(get_oldest_deliveries, if_positive(it->oldest_delivery_count))
 GETTER(get_oldest_state, deliveries_oldest_state(it))
 static struct field_table deliveries_fields = STORED_TABLE(
     {AT(totals), .get = get_delivery_totals, JSON("totals", MAP,
-        "Records by [event](consumer-lag.md#share-groups): `delivered`, `redelivered`, `accepted`, "
-        "`rejected`, `released`, `expired`, `abandoned` and `discarded`")},
+        "Records by [event](share-groups.md#failing-workers): `delivered`, `redelivered`, "
+        "`accepted`, `rejected`, `released`, `expired`, `abandoned` and `discarded`")},
     {AT(recent), .get = get_recent_deliveries,
         JSON("recent", MAP, "The same since `recent_since_ms`")},
     {AT(recent_since_ms), JSON("recent_since_ms", TIME_OR_0, "Usually one or two minutes ago")},
@@ -249,9 +249,9 @@ GETTER(get_diagnosis_partition,
        it->offset < 0 ? MODEL_NONE : group_diagnosis_offset(at->parent)->partition)
 static struct field_table diagnosis_fields = STORED_TABLE(
     {AT(cause), .get = get_diagnosis_cause,
-        JSON("cause", TEXT, "One of [these causes](consumer-lag.md#causes)")},
+        JSON("cause", TEXT, "One of [these causes](groups.md#causes)")},
     {DERIVED(get_diagnosis_symptom),
-        JSON("symptom", TEXT, "One of [these symptoms](consumer-lag.md#symptoms), or `null`")},
+        JSON("symptom", TEXT, "One of [these symptoms](groups.md#symptoms), or `null`")},
     {DERIVED(get_diagnosis_explanation), JSON("description", TEXT, "The cause with its evidence")},
     {DERIVED(get_diagnosis_remedy), JSON("remedy", TEXT, "A suggested action")},
     {DERIVED(get_diagnosis_client_id), JSON("client_id", TEXT, "The member at fault, if any")},
@@ -300,7 +300,7 @@ struct field_table offset_fields = STORED_TABLE(
     {AT(progress), .get = get_offset_progress,
         JSON("progress", TEXT,
         "`ok`, `falls behind`, `rewound`, `stalled` (lag and a member, but [no commit for too "
-        "long](guide.md#views)), `stopped` (lag and no member), `blocked` (by an open "
+        "long](groups.md#seeing-the-lag)), `stopped` (lag and no member), `blocked` (by an open "
         "transaction), `below log start` or `beyond end` (committed past the log end)")},
     {DERIVED(get_offset_below_log_start),
         JSON("below_log_start", FLAG, "True if the next record has been deleted")},
@@ -359,7 +359,7 @@ struct field_table group_fields = STORED_TABLE(
     {AT(progress), .get = get_progress,
         JSON("progress", TEXT, "The worst `progress` of any partition, or `not ready`")},
     {AT(diagnosis), JSON("diagnosis", OBJECT,
-        "[Why the group is behind](consumer-lag.md), or `null`")},
+        "[Why the group is behind](groups.md), or `null`")},
     {DERIVED(get_lag), OUTPUT("lag", COUNT, "lag",
         "The sum of `consumable_lag`; a lower bound if a partition has records but no commit")},
     {DERIVED(get_unread), OUTPUT("unread_records", COUNT, "no commit",
@@ -375,7 +375,7 @@ struct field_table group_fields = STORED_TABLE(
         JSON("offsets", LIST,
         "One element per partition that has a committed offset or an assigned member")},
     {AT(obstacle), JSON("not_ready", OBJECT,
-        "Why the members [get no work](guide.md#share-and-streams-groups), or `null`")},
+        "Why the members [get no work](groups.md#streams-groups), or `null`")},
     {AT(activity), JSON("activity", OBJECT, "Its recent rebalances and refused writes, or `null`")},
     {AT(subscriptions),
         .get = get_subscribed_topics,
@@ -388,7 +388,7 @@ struct field_table group_fields = STORED_TABLE(
         JSON("subtopologies", LIST, "Streams groups only")},
     {DERIVED(get_tasks), .of = &task_fields, JSON("tasks", LIST, "Streams groups only")},
     {AT(restore), JSON("restore", OBJECT,
-        "Streams groups only: how far it has [restored its state](consumer-lag.md#streams-groups), "
+        "Streams groups only: how far it has [restored its state](groups.md#streams-groups), "
         "or `null`")},
     {AT(rate_milli), .get = get_rate,
         OUTPUT("rate_milli", RECORD_RATE, "rec/s", "Its consumption rate")},
@@ -397,7 +397,7 @@ struct field_table group_fields = STORED_TABLE(
     {AT(eta_ms), .get = get_eta,
         OUTPUT("eta_ms", ESTIMATE, "ETA", "The time until it has caught up")},
     {AT(offsets_unconfirmed), JSON("offsets_unconfirmed", FLAG,
-        "True if the offsets and the lag [may be outdated](consumer-lag.md#unconfirmed-offsets)")},
+        "True if the offsets and the lag [may be outdated](groups.md#unconfirmed-offsets)")},
 );
 #undef OWNER
 /* clang-format on */

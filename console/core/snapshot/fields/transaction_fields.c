@@ -43,7 +43,7 @@ struct field_table transaction_fields = STORED_TABLE(
         JSON("transactional_id", TEXT, "The transactional id, or `null` in that case")},
     {AT(status), .get = get_status,
         OUTPUT("status", TEXT, "status",
-        "The worst [status](guide.md#transactions) of any partition")},
+        "The worst [status](groups.md#transactions) of any partition")},
     {AT(doubt), JSON("unverified_reason", TEXT, "Why a partition is `unverified`")},
     {AT(state), OUTPUT("state", TEXT, "state", "The coordinator's state, such as `Ongoing`")},
     {DERIVED(get_age), OUTPUT("age_ms", DURATION, "age",

@@ -1,5 +1,5 @@
 /* Damaged ranges of the brokers' logs, and the progress of their scrubbers. Only barnabasd reports
- * them, so model_dir.integrity is NULL for Apache Kafka. See broker/docs/repair.md. */
+ * them, so model_dir.integrity is NULL for Apache Kafka. See common/docs/repair.md. */
 #pragma once
 
 #include "console/base/text_format.h"

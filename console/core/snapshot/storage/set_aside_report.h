@@ -1,4 +1,4 @@
-/* What the brokers report about their set-aside items (broker/docs/repair.md). */
+/* What the brokers report about their set-aside items (common/docs/repair.md). */
 #pragma once
 
 #include "common/wire/set_aside.h"

@@ -1,4 +1,4 @@
-/* Prints records one at a time and in full. console/docs/json.md documents the JSON fields. */
+/* Prints records one at a time and in full. `barnabas --help=json` documents the fields. */
 #pragma once
 
 #include "console/core/app/options.h"

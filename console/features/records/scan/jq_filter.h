@@ -1,4 +1,4 @@
-/* Evaluates a jq expression on records. console/docs/json.md documents the input object.
+/* Evaluates a jq expression on records. common/docs/records.md documents the input object.
  *
  * libjq cannot be interrupted, and aborts when it runs out of memory or stack. It therefore runs in
  * a child process (jq_worker.h), and no call here waits for that process longer than a few

@@ -1,4 +1,4 @@
-/* The one definition of a record's JSON fields. console/docs/json.md documents them, and
+/* The one definition of a record's JSON fields. `barnabas --help=json` documents them, and
  * console/features/records/commands/record_input.c reads them.
  *
  * The text is written directly. A Jansson tree for each record costs ten times as much as reading

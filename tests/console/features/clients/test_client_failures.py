@@ -1,4 +1,4 @@
-"""A one-shot `cluster check` reports failing clients, as "Failing clients" in console/docs/guide.md defines it."""
+"""A one-shot `cluster check` reports failing clients, as "Failing clients" in common/docs/console.md defines it."""
 import contextlib
 import itertools
 import os

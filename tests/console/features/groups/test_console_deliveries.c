@@ -1,7 +1,7 @@
 /* Tests the diagnosis of a share group, from the broker's own delivery table to the explanation.
  * Release 0.12.0 said of all these groups that they were keeping up, or that they were stalled.
  *
- * Source: console/docs/consumer-lag.md, "Share groups". */
+ * Source: common/docs/share-groups.md, "Failing workers". */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-"""Goes through "Moving in" of console/docs/mirror.md with each row of the table of other Kafkas as the source.
+"""Goes through "Moving in" of common/docs/mirror.md with each row of the table of other Kafkas as the source.
 
 No row has a login, so there are no rights to grant in step 1. tests/interop/test_mirror_sources.py has those.
 """

@@ -110,7 +110,7 @@ def join(s, group, member):
 
     if group.state == 'PreparingRebalance' and len(group.members) >= GROUP_MAX_SIZE and member not in group.members:
         # Kafka and Barnabas admit different members to a full group during a rebalance (see
-        # broker/docs/compatibility.md), so join with an invalid group id instead.
+        # common/docs/compatibility.md), so join with an invalid group id instead.
         group = Group('')
     if len(group.pending) >= GROUP_MAX_SIZE and not member.id:
         group = Group('')  # Only Barnabas limits the number of pending member ids.
