@@ -3,7 +3,11 @@
  * starts, and all that they have produced from consumed records lies below the ends.
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. A partition whose
- * leader does not answer is unknown for the round, which matters only to a restore of its topic. */
+ * leader does not answer is unknown for the round, which matters only to a restore of its topic.
+ *
+ * Known limit: saved group offsets may take 48 MiB. Beyond that, the principal with the most
+ * loses groups first. Saved offsets expire after remote.backup.history.ms, even if their restore
+ * point is kept because of a loss. */
 #include "broker/backup/backup_offsets.h"
 
 #include "broker/backup/backup_internal.h"

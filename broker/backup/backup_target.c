@@ -6,7 +6,10 @@
  *
  * Failure modes: clients choose the timestamps of records, and clocks jump, so every replica
  * samples its log end offset on the monotonic clock. Only timestamps can show how old a record
- * already was when the broker started, or when a lagging follower fetched it. */
+ * already was when the broker started, or when a lagging follower fetched it.
+ *
+ * Known limit: after a broker starts, retention waits for up to an hour until the broker has
+ * reached the backup, unless the disk is full. */
 #include "broker/backup/backup_internal.h"
 #include "broker/log/log.h"
 #include "broker/metadata/restores.h"

@@ -8,7 +8,10 @@
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
- * A description from a cluster whose metadata has diverged proves no deletion (divergence.c). */
+ * A description from a cluster whose metadata has diverged proves no deletion (divergence.c).
+ *
+ * Known limit: after a revert to a snapshot, no group offsets are saved while the store denies
+ * reading the description of an unknown topic. Allow the read, or run `topic purge ID --unheld`. */
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/backup_offsets.h"
 #include "broker/backup/format/backup_checkpoints.h"

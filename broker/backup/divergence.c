@@ -7,7 +7,16 @@
  * Failure modes: after a foreign stamp, the broker watches the cluster's description. If that still
  * changes, a copy of the cluster is running, and this one leaves the store alone. Otherwise each
  * writer keeps what it finds, and goes on in the next branch (format/backup_objects.h). The
- * controller records the topics that only the store has as deleted topics that never expire. */
+ * controller records the topics that only the store has as deleted topics that never expire.
+ *
+ * Known limits:
+ * - After a revert to a snapshot, a partition also shows records lost if it can no longer
+ *   compare its last backed-up record. That happens if a client has deleted the record, or if it
+ *   was compacted before the broker noticed the revert. Compaction then waits for up to an hour.
+ * - After a revert to a snapshot that includes memory, a new leader knows only the last 16,384
+ *   metadata batches, back to the metadata snapshot that it has loaded. It can mistake an older
+ *   description of the lost branch for its own. New ids are unique only if the kernel reseeds
+ *   its random generator, as Linux 5.18 does with a VM generation id. */
 #include "broker/backup/backup_internal.h"
 #include "broker/backup/format/backup_catalog.h"
 #include "broker/backup/format/backup_check.h"

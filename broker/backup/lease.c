@@ -5,7 +5,18 @@
  *
  * Failure modes: the permission ends by itself if the controller or the store cannot be reached. It
  * ends at once if the metadata shows a loss or a fork, or if the process has been paused. After a
- * failed read or write, the broker leaves the next attempts to the other brokers for a while. */
+ * failed read or write, the broker leaves the next attempts to the other brokers for a while.
+ *
+ * Known limits:
+ * - A copy that resumes from a snapshot of its memory keeps its permission to change objects for
+ *   about 30 seconds, until its wall clock is corrected or it reads the lease.
+ * - A cluster gets its lease once every node runs Barnabas. Until then, and while the active
+ *   controller runs Kafka, a copy notices its original only after a change of the original's
+ *   metadata.
+ * - A copy that has already run a release before 0.13.0 at its own addresses looks like the
+ *   original when it is upgraded.
+ * - Without the lease, a broker still writes and deletes the small object with which it checks
+ *   the store. */
 #include "broker/backup/backup_internal.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/broker_heartbeat.h"

@@ -5,7 +5,11 @@
  * needs only the ISR, so the row also records when the other replicas have finished their copies.
  *
  * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused.
- * The topic waits for a partition that is loaded again after an unclean election. */
+ * The topic waits for a partition that is loaded again after an unclean election.
+ *
+ * Known limit: if space runs short after its preview, a restore can refuse a topic that the
+ * preview accepted. It can also end while a follower waits for space, and acks=all writes can
+ * then fail until you free some. */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/topics/name_epochs.h"

@@ -1,4 +1,29 @@
-/* The rules for trusting a wall clock, and the times that env.h derives from them. */
+/* The rules for trusting a wall clock, and the times that env.h derives from them.
+ *
+ * A period of one day that counted from the start of the process would never end on a cluster
+ * that is restarted every night. A long period therefore counts from a stored time. The expiry
+ * time counts a downtime of up to an hour at once, and a longer one only after the nodes have
+ * run for clock.trust.delay.ms, which gives absent peers and clients that long to return.
+ *
+ * These periods continue after a restart, a failover or a coordinator's load:
+ * - The retention of records, offsets, transactional ids, tokens, held topics, set-aside data
+ *   and restore points, log.cleaner.replica.timeout.ms and transaction timeouts count from a
+ *   Unix time that is stored with the data. Producers expire by the log's append times.
+ * - segment.ms of an idle log, and the retention of segments with missing or future timestamps,
+ *   count from the file's modification time. delete.retention.ms counts from the batch's delete
+ *   horizon. A copy of the file begins these again once.
+ * - self.healing.rebuild.delay.ms and clock.trust.delay.ms count running time, which is saved in
+ *   steps. A broker with a failed directory gets the whole rebuild delay after its own restart,
+ *   because its disk may have been replaced.
+ *
+ * These begin again:
+ * - Sessions, follower lag, and the waits for other replicas in a recovery, a repair or an
+ *   unclean election, because nobody could reach the new process earlier.
+ * - Periods of at most an hour, such as the intervals of expiry checks and metadata snapshots.
+ *   Those must not be set above the time between restarts.
+ * - The wait of a segment that is dated far ahead, or whose node's wall clock is far ahead of
+ *   the trusted time. It expires only when one run of the broker has seen it unchanged for
+ *   retention.ms. */
 #include "broker/env/trusted_clock.h"
 
 #include "broker/env/env.h"

@@ -6,7 +6,11 @@
  *
  * Failure modes: without inotify or leases, at a limit, or on another file system than ext4 and
  * XFS, the file stays unwatched. A program that opens the file with O_NONBLOCK in the microseconds
- * of the lease gets EWOULDBLOCK. */
+ * of the lease gets EWOULDBLOCK.
+ *
+ * Known limit: on a running node, GNU tar very rarely fails to open a segment, with "Resource
+ * temporarily unavailable", because a watch is beginning. Run it again. cp and rsync are not
+ * affected. */
 #include "broker/os/open_watch.h"
 
 #include <fcntl.h>

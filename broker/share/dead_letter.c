@@ -10,7 +10,10 @@
  * the start offset meanwhile. If the topic is misconfigured or refuses the batch, the records are
  * archived without dead letters, as in Kafka, which is logged and counted.
  *
- * Source: Kafka 4.4.0's ShareGroupDLQStateManager. */
+ * Source: Kafka 4.4.0's ShareGroupDLQStateManager.
+ *
+ * Known limit: a failover between writing a dead letter and storing that fact duplicates the
+ * dead letter. */
 #include "broker/env/client_job.h"
 #include "broker/memory/budget.h"
 #include "broker/rpc/batch.h"

@@ -5,7 +5,14 @@
  * has a longer key prefix, such as prod/fork-0a1b2c3d/ in place of prod/.
  *
  * A new segment has that prefix in its custom metadata, where Aiven's plug-in also finds it. The
- * inherited segments are therefore the ones without it, and no list of them has to be kept. */
+ * inherited segments are therefore the ones without it, and no list of them has to be kept.
+ *
+ * Known limits:
+ * - Apache Kafka ignores the lease. In a forked cluster it deletes the inherited segments, so
+ *   let those expire before going back.
+ * - A forked cluster cannot move to another rsm.config.key.prefix, because the metadata of its
+ *   new segments has their whole prefix. Restore its topics into a new cluster instead.
+ * - A cluster can be forked 16 times. */
 #include "broker/tier/extension.h"
 
 const char *fork_folder(const struct tier *tier)

@@ -5,7 +5,15 @@
  *
  * Failure modes: each broker relies only on its own checks, because it may have another store than
  * the others. For the same reason, a damaged segment stays until retention passes it. Only a read
- * finds corruption, so the broker that finds it asks the others to read the segment too. */
+ * finds corruption, so the broker that finds it asks the others to read the segment too.
+ *
+ * Known limits:
+ * - Only a read finds a flipped bit in an object, and after a restart the broker may not know of
+ *   the damage until the next read.
+ * - topic truncate stops at the high watermark. If the first segments were lost before they were
+ *   committed, skip them with kafka-delete-records.sh.
+ * - If an operator puts lost segments back after a replica has started beyond them, their
+ *   aborted records can become visible. */
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/tier_internal.h"

@@ -6,7 +6,32 @@
  * remote segments.
  *
  * Failure modes: a review derives everything from the log and the replayed metadata, so work that
- * a failure, a crash or a leader change has interrupted is simply found again. */
+ * a failure, a crash or a leader change has interrupted is simply found again.
+ *
+ * The log, the store and __remote_log_metadata fail independently, and a remote segment is often
+ * the only copy of its records. The module therefore keeps these invariants, which
+ * tests/sim/checkers/remote_segments.c and tiered_retention.c check:
+ *
+ * 1. A finished segment is complete, and has only committed records (upload.c). If the leader
+ * uploaded beyond the last stable offset, the store could keep records that the next leader
+ * truncates.
+ *
+ * 2. A replica gives up local records only after it has found their copy itself
+ * (verification.c). Broker 1 may have uploaded offsets 200 to 299 to a mistyped bucket, and
+ * brokers 2 and 3 would delete records that they can never read. The copy must have the
+ * replica's leader epochs: after an unclean election, offsets 200 to 299 of epoch 1 are no copy
+ * of those of epoch 2.
+ *
+ * 3. The log start offset passes only records that have expired or were deleted
+ * (plan/retention.c). If the metadata has lost the segment 0 to 99, a leader that started its
+ * log at 100 would turn a repairable gap into a deletion on all replicas. A read of the gap
+ * fails instead.
+ *
+ * 4. Objects are deleted only on current evidence (deletion.c). A broker with old metadata does
+ * not know a new topic, and would take its segments for those of a deleted one.
+ *
+ * 5. No object is left behind. COPY_SEGMENT_STARTED is committed before the first put, and
+ * orphan.c deletes the segments of a deleted topic whose last leader is down. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/restores.h"
 #include "broker/tier/tier_internal.h"

@@ -1,7 +1,7 @@
 /* What a mirror and the brokers of its destination agree on. Any thread.
  *
  * A mirror is a process that copies topics from another cluster, the source, with their offsets
- * (console/features/mirror/README.md). It uses Kafka's APIs with five private fields:
+ * (console/features/mirror). It uses Kafka's APIs with five private fields:
  *
  *   CreateTopics      The setting MIRROR_SOURCE_SETTING makes the new topic a mirror topic. It can
  *                     be deleted, which promotes the topic, but never added or changed. A mirror

@@ -12,7 +12,11 @@
  * Failure modes: a partition error causes an immediate response, unless a consumer fetches a
  * partition that was already unknown. If the client disconnects, the timer and the read are
  * cancelled, and the next request in the fetch session checks the remaining partitions. A
- * pipelined session ends instead, because responses may have been lost. */
+ * pipelined session ends instead, because responses may have been lost.
+ *
+ * Every batch causes several events for every reader, so the work of an event must depend on the
+ * partition that changed, and not on the size of the request. The files of this folder are
+ * layers, which tests/lint enforces. Read fetch_set.h, fetch_pass.h and fetch_check.h first. */
 #include "broker/api/fetch/fetch_consumer.h"
 #include "broker/api/fetch/fetch_follower.h"
 #include "broker/api/fetch/fetch_pass.h"

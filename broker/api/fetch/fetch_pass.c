@@ -1,3 +1,7 @@
+/* The count of bytes only decides when to read. If the last pass finds too little, for example
+ * after a truncation, the request continues to wait. A partition whose records are remote, or in
+ * several segments, is not counted but starts the last pass at once, as in Kafka. With the
+ * default min_bytes of 1, any record ends the wait, so each pass reads at once. */
 #include "broker/api/fetch/fetch_pass.h"
 
 #include "broker/api/fetch/fetch_check.h"

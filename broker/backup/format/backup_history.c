@@ -5,7 +5,15 @@
  * Failure modes: after a compaction or a loss, the new chain has other records at the old offsets.
  * The old description then becomes an archive, and a new generation of points begins. An archive
  * from before a loss never expires. Each compaction leaves a whole copy of the log, so those
- * archives are thinned out as they age. */
+ * archives are thinned out as they age.
+ *
+ * Known limits:
+ * - After remote.backup.history.ms is lowered, its previous value does not protect restore
+ *   points from the removal of the backup target. Nor does it protect them from a topic's
+ *   deletion, if the default was lowered in the controller's file. A policy can require a
+ *   target.
+ * - One request lowers the default backup history for at most 10,000 backed-up topics. The
+ *   previous value applies only under a controller and leaders that run Barnabas. */
 #include "broker/backup/format/backup_history.h"
 
 #include "broker/backup/format/backup_objects.h"

@@ -1,5 +1,8 @@
 /* Sends a restored topic's committed offsets and start offsets to the group coordinators. They keep
- * any offset that a group has reached by itself, so an attempt can be repeated. */
+ * any offset that a group has reached by itself, so an attempt can be repeated.
+ *
+ * Known limit: a restore stalls while the metadata of a saved offset exceeds
+ * offset.metadata.max.bytes. */
 #include "broker/backup/restore/restore_internal.h"
 #include "broker/rpc/batch.h"
 #include "common/base/quantity.h"

@@ -2,7 +2,10 @@
  *
  * A take-over copies only the segments of the log. A segment that has left the log stays in the
  * state DELETE_STARTED while a restore point needs it. It counts as borrowed, so its source keeps
- * it. */
+ * it.
+ *
+ * Known limit: a segment that left a restored log before the log made its own copies of the
+ * borrowed objects stays borrowed until its restore points expire or are purged. */
 #include "broker/backup/restore/restore_internal.h"
 #include "broker/log/log.h"
 

@@ -15,7 +15,11 @@
  *   added a partition.
  *
  * Failure modes: if the controller fails midway, each record is valid by itself, and the cause
- * remains. The next controller finds the expired session, or gets the request again. */
+ * remains. The next controller finds the expired session, or gets the request again.
+ *
+ * Known limit: the record that unfences a broker precedes the elections that it allows. If an
+ * Apache Kafka controller takes over between them, the remaining partitions stay offline until
+ * its next preferred leader election. */
 #include "broker/controller/brokers/broker_failover.h"
 
 #include "broker/controller/partitions/handover.h"

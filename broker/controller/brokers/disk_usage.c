@@ -1,5 +1,10 @@
 /* Failure modes: the controller repeats its cursor until that slice arrives, so a lost or repeated
- * heartbeat does no harm. A broker that restarts begins again. */
+ * heartbeat does no harm. A broker that restarts begins again.
+ *
+ * Known limit: the controller can overestimate a disk's free space. Data that a broker could
+ * erase counts as free, even if a snapshot of the file system retains it. Brokers that share a
+ * file system do not know how much space the others have promised to moves. No space is promised
+ * to a replica that copies from an Apache Kafka leader. */
 #include "broker/controller/brokers/disk_usage.h"
 
 #include <math.h>

@@ -1,3 +1,8 @@
+/* Known limits:
+ * - A cluster-wide min.insync.replicas of 1 that an operator set under Apache Kafka or 0.13.0
+ *   looks like the one that the controller stores by itself, so new topics get 2.
+ * - Brokers that run Apache Kafka or 0.13.0 do not report their static replication settings, and
+ *   a new controller does not know those of a stopped broker. */
 #include "broker/controller/topics/configured_replication.h"
 
 #include "broker/metadata/replication_defaults.h"

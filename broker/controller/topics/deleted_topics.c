@@ -12,7 +12,10 @@
  *   topic (KIP-966), they can then lead only as the last known leader. STORED_UNCLEAN_RESTARTS has
  *   the metadata offset of each broker's last such restart.
  * - The tables fill up. The principals that hold the most lose their oldest topics.
- * - A node's memory fills up. A principal that deletes more loses its oldest (held_memory.h). */
+ * - A node's memory fills up. A principal that deletes more loses its oldest (held_memory.h).
+ *
+ * Known limit: Kafka cannot read the remote segments of a topic that undelete --as has renamed.
+ * Before going back, delete the topic and undelete it with its first name. */
 #include "broker/controller/topics/deleted_topics.h"
 
 #include "broker/controller/mixed_cluster.h"

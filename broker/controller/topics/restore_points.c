@@ -2,7 +2,10 @@
  * the topic is purged. A purge of an existing topic is a row that each partition's leader applies.
  *
  * Failure modes: a partition may have no leader for a long time, so that row stays as long as its
- * topic. It names a metadata offset, because the leaders' clocks may be wrong. */
+ * topic. It names a metadata offset, because the leaders' clocks may be wrong.
+ *
+ * Known limit: at most 65,536 deleted topics keep restore points. A principal near that limit
+ * must purge some before it deletes more. */
 #include "broker/controller/topics/restore_points.h"
 
 #include "broker/config/broker_config.h"

@@ -5,7 +5,9 @@
  * Failure modes: a broker that is down or runs other software stays listed. So does an unregistered
  * one, until the operator repeats the request. A finished row stays until a new one needs its
  * place, so that a removed broker or disk that returns still erases its copy. A broker that cannot
- * do so reports that, and is listed again. */
+ * do so reports that, and is listed again.
+ *
+ * Known limit: a removed broker that returns erases its replicas only for the last 4,096 purges. */
 #include "broker/controller/topics/topic_purges.h"
 
 #include "broker/controller/topics/restore_points.h"

@@ -3,7 +3,10 @@
  * Such an offset stays where it is, and its topic id hides it. If the group commits to a newer
  * topic of the same name, that batch first copies the offset to an alias, "!TOPIC_ID", which is not
  * a legal topic name and sorts before all of them. It moves back once the topic is undeleted.
- * If the topic is undeleted under another name, its offsets move there from either place. */
+ * If the topic is undeleted under another name, its offsets move there from either place.
+ *
+ * Known limit: the group offsets of a held topic expire as usual. Offsets that Kafka wrote
+ * before 4.2, or that have their own expiry time, are not held. */
 #include "broker/coordinator/group/held_offsets.h"
 
 #include "broker/coordinator/group/group_internal.h"

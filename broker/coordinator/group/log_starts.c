@@ -1,3 +1,6 @@
+/* Known limit: a consumer that asks for its start in a newborn partition without a leader gets
+ * offset 0. If retention or DeleteRecords has removed that offset, the consumer applies
+ * auto.offset.reset once the partition is back, and with latest it skips the remaining records. */
 #include "broker/coordinator/group/log_starts.h"
 
 #include "broker/rpc/batch.h"

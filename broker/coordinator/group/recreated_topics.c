@@ -1,3 +1,8 @@
+/* Known limits:
+ * - A recreated topic's leader epochs begin at 0 if a node ran Kafka at the deletion or the
+ *   creation. Commits without a member are then not checked.
+ * - A connection's age is compared with a birth by the clocks of two nodes. One that was opened
+ *   within their difference can be taken for older or newer than the topic. */
 #include "broker/coordinator/group/recreated_topics.h"
 
 #include "broker/coordinator/group/subscriptions.h"

@@ -1,3 +1,5 @@
+/* Known limit: a group stores no further subscription to a topic that does not exist once it has
+ * 1,000, and none at all without memory. Its offsets and the ten minutes still count. */
 #include "broker/coordinator/group/subscription_store.h"
 
 #include "broker/coordinator/group/group_internal.h"

@@ -9,7 +9,10 @@
  *   partition until the removal of its held marker is committed.
  * - A transaction lists its topics by name. Every topic of that name that was deleted during the
  *   transaction gets a marker, which is harmless where the transaction has no records. This
- *   includes a topic that has since been undeleted under another name. */
+ *   includes a topic that has since been undeleted under another name.
+ *
+ * Known limit: an open transaction hangs after an undelete if the markers that its transactional
+ * id keeps for held topics exceed half of max.message.bytes of __transaction_state. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/rpc/batch.h"

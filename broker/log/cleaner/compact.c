@@ -18,7 +18,10 @@
  * - unreadable batches, unchanged.
  *
  * Crash safety: the commit point is the synced rename to N.log.swap. The next open removes .cleaned
- * files and completes .swap files (load/load_swaps.c). */
+ * files and completes .swap files (load/load_swaps.c).
+ *
+ * Known limit: if a rename needs free space, a compaction swap on a full disk delays reads of
+ * its segments until there is some. */
 #include "broker/log/cleaner/compact.h"
 
 #include "broker/log/format/batch_rewrite.h"

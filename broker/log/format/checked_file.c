@@ -1,7 +1,11 @@
 /* A copy is the line "barnabas copy, crc XXXXXXXX" followed by the file's content.
  *
  * Crash safety: both new files are synced under the suffix .new. The copy is renamed first, so
- * NAME.new exists for as long as the two differ. */
+ * NAME.new exists for as long as the two differ.
+ *
+ * Known limit: Kafka's files have no copy or checksum until Barnabas has opened them. A wrong
+ * number in Kafka's offset checkpoints or partition.metadata is believed. A .txnindex that is
+ * deleted while it has no .txnsum is missed until the scrubber reads the segment. */
 #include "broker/log/format/checked_file.h"
 
 #include "broker/log/format/segment_file.h"

@@ -1,7 +1,12 @@
 /* Reads and writes a segment's gap index (FORMAT.md).
  *
  * Each entry has a checksum, and is true without the others. A reader therefore needs no lock
- * against a writer, and a crash during a write costs only the entries that it touches. */
+ * against a writer, and a crash during a write costs only the entries that it touches.
+ *
+ * Known limit: a compacted segment has a gap index, which lists the offsets that it should have.
+ * While that index is missing, as after another broker has loaded the log, a damaged base offset
+ * can move a batch within a gap unnoticed. After a crash, a cut between two of the segment's
+ * batches, or the loss of all files of the next segment, then goes unnoticed too. */
 #include "broker/log/format/gap_index.h"
 
 #include "broker/log/format/segment_file.h"

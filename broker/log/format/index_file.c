@@ -1,3 +1,5 @@
+/* Known limit: an .index that has lost whole entries is still valid, so it is not rebuilt. Reads
+ * there scan further. */
 #include "broker/log/format/index_file.h"
 
 #include "broker/log/format/batch_scanner.h"

@@ -1,4 +1,11 @@
-/* Rebuilds producer state from a snapshot and the batches after it. Worker threads only. */
+/* Rebuilds producer state from a snapshot and the batches after it. Worker threads only.
+ *
+ * Known limits:
+ * - The producer snapshot at the first segment of a log that is not tiered cannot be rebuilt. If
+ *   it is damaged while no later one exists, the replica forgets the producers whose batches
+ *   have all been deleted, as Kafka does.
+ * - The replicas of a topic that is being restored hold all producers of its local segments
+ *   until the restore ends. */
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/format.h"
 #include "broker/log/format/index_file.h"

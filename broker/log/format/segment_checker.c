@@ -5,7 +5,10 @@
  *
  * Failure modes: the end of a damaged range is taken from the most reliable evidence, because a
  * record's value may itself contain bytes that look like a batch. First comes a length at which the
- * CRC matches, then the chain of stored lengths, and last a search for a batch header. */
+ * CRC matches, then the chain of stored lengths, and last a search for a batch header.
+ *
+ * Known limit: the same wrong leader epoch in two adjacent batches can go unnoticed. So can a
+ * wrong base offset among three damaged headers at the end of a crashed log. */
 #include "broker/log/format/segment_checker.h"
 
 #include "broker/log/format/format.h"

@@ -5,7 +5,12 @@
  * never wait for the syncs of bulk data. journal_policy.h says what is small.
  *
  * Failure modes: whatever the journal cannot take is committed by syncing the segments: large
- * appends, new segment files, and everything while the ring or the file cache is full. */
+ * appends, new segment files, and everything while the ring or the file cache is full.
+ *
+ * A commit also syncs its segments if it has more than 128 KiB for one log (more on a slow
+ * disk), or more than 4 KiB while bandwidth is the limit. So does one for the metadata log,
+ * which offline tools read, and one for a follower that is catching up, for which no producer
+ * waits. */
 #include "broker/log/log_internal.h"
 #include "broker/log/write/group_write.h"
 

@@ -4,7 +4,14 @@
  * checkpointed offset.
  *
  * Failure modes: each source may be absent, damaged or out of date, but never claims too much. A
- * verdict therefore needs one source that supports it, and no agreement between sources. */
+ * verdict therefore needs one source that supports it, and no agreement between sources.
+ *
+ * Known limits:
+ * - A log does not open if its directory has been emptied, if all of its three or more segments
+ *   are missing, or if two segments overlap. The replica is copied again once another broker
+ *   leads.
+ * - Recovery treats a gap of more than 2^31 offsets as data loss until an offset checkpoint has
+ *   passed it. */
 #include "broker/log/load/judge.h"
 
 static struct log_range with_verdict(struct log_range range, enum range_verdict verdict,

@@ -1,4 +1,7 @@
-/* Checks and repairs partition.metadata when a log is opened. */
+/* Checks and repairs partition.metadata when a log is opened.
+ *
+ * Known limit: a replica that loses every copy of its topic id becomes a stray, a directory that
+ * the broker keeps but does not serve, unless it is a candidate for leader. */
 #include "broker/log/load/topic_id_file.h"
 
 #include "broker/log/format/topic_id_remains.h"

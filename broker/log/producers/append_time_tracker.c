@@ -5,7 +5,13 @@
  * do not sync at every check. An idle log syncs its last change once, and then writes nothing.
  *
  * Failure modes: records whose time a crash has lost count as committed at the first check after
- * it, which delays the expiry of their producers. If the disk is full, a later check saves. */
+ * it, which delays the expiry of their producers. If the disk is full, a later check saves.
+ *
+ * Known limit: a producer's expiry period begins again, once, if no replica knows the append
+ * times of its records. That applies to records that only Kafka or 0.12.0 has stored, to those
+ * that a leader loads from the object store after an unclean election, and to the last ones
+ * before a crash. It applies to all records if both copies in the append times file are damaged,
+ * which no crash can cause. */
 #include "broker/log/producers/append_time_tracker.h"
 
 #include "broker/log/log_internal.h"

@@ -1,7 +1,28 @@
 /* The part of a read that needs no disk job: locating batches in the log's position cache or the
  * segment's checked spans, and either copying them from the broker's batch cache or confirming that
  * their pages have stayed in memory since they were appended or checked. Bytes that may have come
- * from the disk since then are left to a job to check. */
+ * from the disk since then are left to a job to check.
+ *
+ * Linux keeps no history of a page, so a cached range is trusted under either of two rules:
+ * - It was appended within the last 2 seconds, and the broker has loaded no page of the file
+ *   since.
+ * - It has a watch (broker/os/open_watch.c): no process has opened the file, and none of the
+ *   broker's own reads near the range has reached the disk. A node has at most 4,096 watches.
+ *   They need /proc, a file that the broker's user owns, and room under
+ *   fs.inotify.max_user_watches.
+ *
+ * The same test runs again before each MiB is sent. Damage that appears only then closes the
+ * connection, and the client repeats its fetch.
+ *
+ * Known limits:
+ * - Damage is served unchecked if another process reloads an evicted page within 2 seconds of
+ *   its validation, or if the page is evicted in the last 10 ms before it is sent. Consumers and
+ *   followers still check the CRC.
+ * - While a segment has a watch, a bit that flips in the page cache itself is not noticed. Nor
+ *   is an access that needs no open(): a scanner that gets its handles from fanotify, or
+ *   truncate(2) calls that shorten the file and then lengthen it again.
+ * - A file range from log_read() may contain different bytes if the log is truncated before the
+ *   range is sent. */
 #include "broker/env/offload.h"
 #include "broker/log/state/batch_cache.h"
 #include "broker/log/log_internal.h"

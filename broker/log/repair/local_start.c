@@ -2,7 +2,23 @@
  * or whole segments. The tier module supplies the former, and decides whether the latter are
  * needed.
  *
- * Failure modes: on a full disk nothing changes, and the loss is found again later. */
+ * Failure modes: on a full disk nothing changes, and the loss is found again later.
+ *
+ * Known limits:
+ * - If a partition's first segments are missing on every replica, its log starts after them,
+ *   with a warning. A log without records does so only if another replica's log starts there
+ *   too. Otherwise it reports the offsets as damaged until the next write, even if they had been
+ *   deleted. That happens to a single replica that loses its log start offset and its leader
+ *   epochs.
+ * - If the first segment is missing and DeleteRecords has put the log start offset inside one of
+ *   its batches, the replica is copied again instead of repaired. The object store cannot supply
+ *   that copy. Without another replica, restore the topic from its backup.
+ * - While __remote_log_metadata is damaged, a tiered log does not notice that it has lost its
+ *   first segments together with .barnabas-local-start.deleted.
+ * - A full disk may have no space for .barnabas-local-start.deleted or .barnabas-log-start, if
+ *   the file does not exist yet or the file system copies on write. After a crash before the
+ *   next offset checkpoint, a tiered log then reports the records that expired before their
+ *   upload as lost. */
 #include "broker/log/repair/local_start.h"
 
 #include "broker/log/format/local_start_file.h"

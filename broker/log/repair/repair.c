@@ -9,7 +9,19 @@
  * Another replica may have compacted less than this one. Its batches can then bring back superseded
  * and aborted records, so the cleaner visits them again and the aborted transactions are rebuilt.
  *
- * Failure modes: a repair waits for other jobs on its segment, and is cancelled by a truncation. */
+ * Failure modes: a repair waits for other jobs on its segment, and is cancelled by a truncation.
+ *
+ * Known limits:
+ * - A replica that was offline during skip-damage keeps the skipped records, except for batches
+ *   that a producer has retried. It cannot recognize a retry with a new producer epoch or
+ *   without idempotence, so those records appear twice.
+ * - After skip-damage on __consumer_offsets, a static member can be fenced if every record of
+ *   its last restart was in the range. Restart that consumer.
+ * - Reads of an unexplained gap in a compacted log, as after a migration, can wait until every
+ *   replica has responded or an operator skips the range.
+ * - If a replica has damage and has also lost its leader epochs, a repair can take uncommitted
+ *   records from a follower whose log has diverged.
+ * - More than 2 GiB of consecutive missing segments are not repaired. */
 #include "broker/env/history_event.h"
 #include "broker/log/repair/patch.h"
 

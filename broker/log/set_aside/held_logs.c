@@ -3,7 +3,15 @@
  * a log that has not been opened since a crash keeps its commit point in a file of its own. A
  * partition that was never written gets an empty directory, so a missing one always means loss.
  * An unassigned stray is TOPIC-PARTITION.leftFIELDS-stray, and "left" becomes "_eft" once it must
- * not return. */
+ * not return.
+ *
+ * Known limits:
+ * - Held replicas do not move in a drain, so removing their broker loses them.
+ * - A broker that crashes before it renames a deleted log, or that misses the deletion,
+ *   recognizes the log only by its topic id. If the commit point is lost, and neither
+ *   partition.metadata nor its copy has ten characters of the id left
+ *   (../format/topic_id_remains.c), the log becomes a stray. Its name does not suffice, because
+ *   a later topic may have had the same name. */
 #include "broker/log/set_aside/held_logs.h"
 
 #include "broker/log/format/checked_file.h"

@@ -5,7 +5,16 @@
  * after file.delete.delay.ms. After a crash, the next start removes the remaining files.
  *
  * Local retention of a tiered log advances only the local log start offset. After a restart, that
- * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
+ * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first.
+ *
+ * Known limits:
+ * - After a restart, retention.ms can stop at a damaged range until the range is repaired or
+ *   skipped. A range without an intact copy can expire early if message.timestamp.after.max.ms
+ *   has been lowered.
+ * - After a restart, records without timestamps expire by their file's modification time, as in
+ *   Kafka. The broker allows for each lag of its wall clock that it has noticed
+ *   (clock_file_time_ms()). After a lag that it has not noticed, such as one under Kafka or
+ *   0.12.0, they expire too early. */
 #include "broker/env/trusted_clock.h"
 #include "broker/log/files/delayed_delete.h"
 #include "broker/log/format/local_start_file.h"

@@ -6,7 +6,10 @@
  * indexes and aborted transactions, which only grow, are not copied before the write.
  *
  * Failure modes: a roll, a truncation or damage drops the captured checkpoint. A log that does not
- * sync its writes is synced for it. */
+ * sync its writes is synced for it.
+ *
+ * Known limit: a clean stop writes no segment checkpoint, and a clean start checks none. If an
+ * idle log's checkpoint is old or invalid, the next crash costs a longer scan. */
 #include "broker/log/write/segment_checkpointer.h"
 
 enum {

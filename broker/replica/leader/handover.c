@@ -13,7 +13,10 @@
  * - The controller refuses. The leader resumes only with a new partition epoch, and not on an error
  *   response, because an earlier copy of its request could still be committed.
  * - The controller is silent. The leader resumes after HANDOVER_COMMIT_MAX_MS. Only the leader can
- *   know that a commit came too late, so it is the leader that reports the result. */
+ *   know that a commit came too late, so it is the leader that reports the result.
+ *
+ * Known limit: a handover can elect a successor that froze just after it caught up. A failover
+ * then follows. A partition whose only in-sync replica stops has no successor. */
 #include "broker/replica/leader/handover.h"
 
 #include "broker/metadata/evacuations.h"

@@ -24,7 +24,17 @@
  *
  * Failure modes: a candidate that does not confirm is asked again, until it leaves the ISR or the
  * read times out; see is_confirmed() for two exceptions. An unclean election may choose a replica
- * that is not asked, but it may also lose the acknowledged writes themselves. */
+ * that is not asked, but it may also lose the acknowledged writes themselves.
+ *
+ * Known limits:
+ * - A leader with a valid controller session stops waiting for a follower whose request has
+ *   failed, or timed out after two seconds, if that follower is a fenced eligible leader
+ *   replica. It also does if the unconfirmed followers are too few for a successor to commit
+ *   anything. Both rely on its own metadata, which may lack its replacement and a lower
+ *   min.insync.replicas.
+ * - Otherwise the check fails while the leader cannot connect to a follower that could be
+ *   elected, even if commits succeed. With min.insync.replicas=1, one blocked direction of one
+ *   link is enough. */
 #include "broker/replica/leader/leadership_check.h"
 
 #include "broker/replica/replica_internal.h"

@@ -3,7 +3,15 @@
  * A source's log may start at offset 5000. The mirror then first appends a placeholder for 0 to
  * 4999, and the log start offset passes it once it is committed, as after a DeleteRecords request.
  * If the leader instead began an empty log at 5000, its successor might still be at 0, and
- * replication would need a rule for that. */
+ * replication would need a rule for that.
+ *
+ * Known limits:
+ * - A mirror topic can start at offset 0, with placeholders before its first record, if its
+ *   leader fails just after the first append and its source has no further record, or if all
+ *   replicas lose power before they have saved the start. It also does if the source starts at
+ *   exactly 2^31.
+ * - Reads from remote storage do not omit a mirror's placeholders. Consumers pass them, as they
+ *   do Kafka's empty batches. */
 #include "broker/env/history_event.h"
 #include "broker/replica/replica_internal.h"
 

@@ -14,7 +14,10 @@
  * - All followers are slow: none leaves, because the writes would wait just as long.
  * - A handover is requested. It removes slow followers itself, and knows which of the others a
  *   reassignment is about to delete.
- * - A new leader has to detect the slow follower again. */
+ * - A new leader has to detect the slow follower again.
+ *
+ * Known limit: a slow follower is judged for each partition and leader epoch. If writes are
+ * further apart than its probation, it rejoins between them, and delays each by a few seconds. */
 #include "broker/replica/leader/slow_follower_removal.h"
 
 #include "broker/replica/replica_internal.h"

@@ -26,7 +26,18 @@
  *   It does load missing records from the object store (restore.c). A replica may return during
  *   that load, so the leader afterwards compares its log with the replicas that are running.
  *
- * tests/scenarios/replica/leader-recovery.txt shows the happy path. */
+ * tests/scenarios/replica/leader-recovery.txt shows the happy path.
+ *
+ * Known limits:
+ * - The evidence for giving up on a silent replica misleads if the replica that answers is an
+ *   old copy too, or if the copy was made while the silent broker was fenced and that broker has
+ *   not restarted since. It also does for an undeleted topic. While eligible leader replicas are
+ *   off, any replica's answer counts, and so does a copy of a cleanly stopped broker.
+ * - A replica that returns too late misses its conflict if the logs diverge at or below the
+ *   leader's log start offset.
+ * - It can also miss a divergence among records that a Kafka broker has compacted away. For
+ *   that, a Kafka broker must also have made the leader's copy, or the leader must have lost its
+ *   leader-epoch-checkpoint. */
 #include "broker/replica/partition/leader_recovery.h"
 
 #include "broker/env/history_event.h"

@@ -13,7 +13,11 @@
  * - Coordinators and share partitions refuse all requests for as long as the isolation lasts.
  *
  * The server also closes the connection of a rejected client, so that the client refreshes its
- * metadata from another broker. */
+ * metadata from another broker.
+ *
+ * Known limit: a coordinator that is the only member of its ISR never notices its isolation,
+ * although an eligible leader replica can replace it. It returns no offsets then, but its
+ * description of a group's members can be outdated. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/quantity.h"
 #include "common/wire/messages/broker_heartbeat.h"

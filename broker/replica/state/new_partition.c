@@ -1,3 +1,6 @@
+/* Known limit: if a broker crashes within five seconds of a partition's first record, and
+ * someone then removes that partition's directory by hand, the broker may not notice that
+ * records are missing. */
 #include "broker/replica/state/new_partition.h"
 
 #include "broker/metadata/held_topics.h"

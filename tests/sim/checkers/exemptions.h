@@ -7,8 +7,7 @@
  *
  * Most rows state what no system could promise. A LIMIT row excuses a limit of this product, and
  * links to the line that states it: in limits.md, or under "Known limits" in a module's README. The
- * links are relative to broker/docs, as in "../replica/README.md#limit-NAME", and
- * test_exemptions.py checks them.
+ * links are relative to the root of the sources, and test_exemptions.py checks them.
  *
  * What an invariant itself allows, such as a retriable error or a time limit, is no exemption. */
 #pragma once
@@ -35,7 +34,7 @@
       "A locked record was delivered again, but the session with the lock may have ended first.")  \
     X(UNANSWERED_SHARE_FETCH, EXCUSED,                                                             \
       "Each ShareFetch without a response may have counted towards the delivery limit.")           \
-    LIMIT(UNSAVED_APPEND_TIME, EXCUSED, "../env/README.md#limit-unsaved-append-time",              \
+    LIMIT(UNSAVED_APPEND_TIME, EXCUSED, "broker/log/README.md#limit-unsaved-append-time",          \
           "A producer's period begins again if a replica crashed just after storing its batch.")   \
     /* Handovers */                                                                                \
     X(FAILED_SUCCESSOR, SKIPPED,                                                                   \
@@ -45,7 +44,7 @@
     X(REELECTED_TO_RECOVER, EXCUSED,                                                               \
       "A leader fails its waiting writes if its log is unconfirmed, or must be loaded from the "   \
       "store, in the new epoch.")                                                                  \
-    LIMIT(CANCELLED_LEADER, EXCUSED, "../replica/README.md#limit-cancelled-leader",                \
+    LIMIT(CANCELLED_LEADER, EXCUSED, "broker/replica/README.md#limit-cancelled-leader",            \
           "A cancellation removes a new replica that leads at once if an original one is not in "  \
           "sync.")                                                                                 \
     /* Responses to clients */                                                                     \
@@ -117,14 +116,14 @@
     X(SEGMENT_SWAP, SKIPPED,                                                                       \
       "The files of a log are inconsistent while the cleaner swaps segments.")                     \
     LIMIT(                                                                                         \
-        COMPACTION_PAST_REPLICA, EXCUSED, "limits.md#limit-compaction-past-replica",               \
+        COMPACTION_PAST_REPLICA, EXCUSED, "common/docs/limits.md#limit-compaction-past-replica",   \
         "The cleaner waits neither for a new replica nor beyond log.cleaner.replica.timeout.ms.")  \
     X(DEFERRED_STATISTICS, SKIPPED,                                                                \
       "A deferred callback may still have to mark a replica or group as changed.")                 \
     /* Servers and the quorum */                                                                   \
     X(EXIT_AFTER_IO_ERROR, EXCUSED, "A server may exit after an I/O error.")                       \
     X(EXIT_WITH_HUNG_JOBS, EXCUSED, "A shutdown fails if it has to abandon jobs that hang.")       \
-    LIMIT(EXIT_WITH_FULL_DISK, EXCUSED, "limits.md#limit-exit-with-full-disk",                     \
+    LIMIT(EXIT_WITH_FULL_DISK, EXCUSED, "common/docs/limits.md#limit-exit-with-full-disk",         \
           "A start or a shutdown may fail on a full disk.")                                        \
     X(ABSTENTION, EXCUSED,                                                                         \
       "A node that has forgotten its vote gives it up by recording it for itself.")                \
@@ -142,11 +141,11 @@
     /* Unavoidable losses */                                                                       \
     X(UNCLEAN_ELECTION_LOSS, EXCUSED,                                                              \
       "A reported unclean election after a loss of data may lose records.")                        \
-    LIMIT(UNCONSULTED_REPLICA, EXCUSED, "../replica/README.md#limit-unconsulted-replica",          \
+    LIMIT(UNCONSULTED_REPLICA, EXCUSED, "broker/replica/README.md#limit-unconsulted-replica",      \
           "A leader does without an offline log, or a silent one if its topic accepts losses.")    \
-    LIMIT(FENCED_REPLICA, EXCUSED, "../replica/README.md#limit-fenced-replica",                    \
+    LIMIT(FENCED_REPLICA, EXCUSED, "broker/replica/README.md#limit-fenced-replica",                \
           "If its topic accepts losses, an unclean election does without a fenced broker's log.")  \
-    LIMIT(UNCONSULTED_STORE, EXCUSED, "../replica/README.md#limit-unconsulted-store",              \
+    LIMIT(UNCONSULTED_STORE, EXCUSED, "broker/replica/README.md#limit-unconsulted-store",          \
           "If its topic accepts losses, a leader waits for its backup only for "                   \
           "remote.backup.election.timeout.ms.")                                                    \
     X(DAMAGED_RECOVERY_SOURCE, EXCUSED,                                                            \
@@ -156,19 +155,19 @@
     X(DAMAGED_LEADER, EXCUSED,                                                                     \
       "A follower cannot catch up while it needs offsets that are damaged in the log of its "      \
       "leader.")                                                                                   \
-    LIMIT(BLOCKED_RESTORE, EXCUSED, "../tier/README.md#limit-blocked-restore",                     \
+    LIMIT(BLOCKED_RESTORE, EXCUSED, "broker/backup/README.md#limit-blocked-restore",               \
           "A restore waits while remote log metadata is reported as lost.")                        \
     LIMIT(                                                                                         \
-        LOST_REMOTE_STATE, EXCUSED, "../tier/README.md#limit-lost-remote-state",                   \
+        LOST_REMOTE_STATE, EXCUSED, "broker/backup/README.md#limit-lost-remote-state",             \
         "A follower cannot start after a remote segment that is lost, or whose metadata is lost.") \
     X(IRREPARABLE_DAMAGE, EXCUSED,                                                                 \
       "Reported damage remains if no replica has usable records, until the operator skips it.")    \
-    LIMIT(DIFFERENT_COMPACTION, EXCUSED, "../log/README.md#limit-different-compaction",            \
+    LIMIT(DIFFERENT_COMPACTION, EXCUSED, "broker/log/README.md#limit-different-compaction",        \
           "Intact batches cannot repair a replica that was compacted to a different offset.")      \
-    LIMIT(LATE_REPLICAS, EXCUSED, "../replica/README.md#limit-late-replicas",                      \
+    LIMIT(LATE_REPLICAS, EXCUSED, "broker/replica/README.md#limit-late-replicas",                  \
           "A leader on an old disk has misleading evidence, or its topic accepts losses.")         \
     X(LOST_LOG_START, EXCUSED, "If no replica has its first segments, a log starts after them.")   \
-    LIMIT(RESTORED_SEGMENT, EXCUSED, "../tier/README.md#limit-restored-segment",                   \
+    LIMIT(RESTORED_SEGMENT, EXCUSED, "broker/backup/README.md#limit-restored-segment",             \
           "The simulator undoes damage in __remote_log_metadata that no replica can repair.")      \
     X(UNREADABLE_REPLICA, SKIPPED,                                                                 \
       "A replica whose segments were all removed has not given up its records by choice.")         \
@@ -216,13 +215,13 @@
       "After its leader epoch, a broker need not keep the records of its damaged upload.")         \
     X(BORROWED_SEGMENT, EXCUSED,                                                                   \
       "The objects of a restored segment belong to the source cluster.")                           \
-    LIMIT(OVERLAPPING_SEGMENTS, EXCUSED, "../tier/README.md#limit-overlapping-segments",           \
+    LIMIT(OVERLAPPING_SEGMENTS, EXCUSED, "broker/backup/README.md#limit-overlapping-segments",     \
           "Retention by size does not count a segment that overlaps one of another leader.")       \
     X(UPLOAD_OF_DEAD_BROKER, SKIPPED,                                                              \
       "For ten minutes, a dead broker counts as paused and may continue its upload.")              \
     X(UNFINISHED_UPLOAD, EXCUSED,                                                                  \
       "A delayed record could finish an upload, so it stays until another one replaces it.")       \
-    LIMIT(LATE_OBJECT, EXCUSED, "../tier/README.md#limit-late-object",                             \
+    LIMIT(LATE_OBJECT, EXCUSED, "broker/backup/README.md#limit-late-object",                       \
           "No broker can know of an object that arrives after its request has failed.")            \
     X(SILENT_OBJECT_DAMAGE, EXCUSED,                                                               \
       "A broker cannot report a flipped bit in an object that it has not read.")                   \
@@ -234,18 +233,18 @@
       "Clusters with one prefix share the owner object and the keys that test the store.")         \
     X(DISCARDED_BACKUP, SKIPPED,                                                                   \
       "A backup is deleted with its topic, or when tiering is turned off.")                        \
-    LIMIT(UNRECORDED_DELETION, EXCUSED, "../backup/README.md#limit-unrecorded-deletion",           \
+    LIMIT(UNRECORDED_DELETION, EXCUSED, "broker/backup/README.md#limit-unrecorded-deletion",       \
           "Segments whose deletion reached neither the disk nor the store are reported as lost.")  \
     X(REMOVED_TARGET, SKIPPED, "Removing a topic's backup target is a confirmed erasure.")         \
     X(PURGED_POINT, EXCUSED, "A purge gives up restore points before they expire.")                \
     X(SUPERSEDED_VALUE, EXCUSED, "Thinning may drop values that compaction has superseded.")       \
-    LIMIT(EMPTY_DESCRIPTION, EXCUSED, "../backup/README.md#limit-empty-description",               \
+    LIMIT(EMPTY_DESCRIPTION, EXCUSED, "broker/backup/README.md#limit-empty-description",           \
           "Brokers may not find a deleted topic's description if it has no segment.")              \
-    LIMIT(SILENT_ORIGINAL, EXCUSED, "limits.md#limit-silent-original",                             \
+    LIMIT(SILENT_ORIGINAL, EXCUSED, "common/docs/limits.md#limit-silent-original",                 \
           "A copy with the same addresses takes the lease that its original has not renewed.")     \
-    LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "limits.md#limit-no-space-to-rejoin",                       \
+    LIMIT(NO_SPACE_TO_REJOIN, EXCUSED, "common/docs/limits.md#limit-no-space-to-rejoin",           \
           "A drained follower stays out of an ISR that can spare it if its disk is nearly full.")  \
-    LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "../controller/README.md#limit-full-without-backlog",     \
+    LIMIT(FULL_WITHOUT_BACKLOG, EXCUSED, "broker/controller/README.md#limit-full-without-backlog", \
           "Other data may keep a disk full that has freed all but its active segments.")           \
     X(BACKUP_UNCLEAN_ELECTION, SKIPPED,                                                            \
       "After an unclean election, only an earlier restore point may have reported records.")       \

@@ -107,8 +107,8 @@ static struct log_fixture *open_log_with_limits(int64_t segment_hours, int64_t r
     return fx;
 }
 
-/* The next three tests follow "Periods and restarts" in broker/env/README.md. Release 0.12.0
- * counted these periods from the last clean start. */
+/* The next three tests follow the periods in broker/env/trusted_clock.c. Release 0.12.0 counted
+ * these periods from the last clean start. */
 static void test_idle_segment_rolls_despite_restarts(UNUSED void **state)
 {
     struct log_fixture *fx = open_log_with_limits(3, 1000);

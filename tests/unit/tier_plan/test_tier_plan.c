@@ -1,5 +1,5 @@
 /* The decisions of broker/tier/plan, without a log, a store or a broker. Source: KIP-405, KIP-1241,
- * and the invariants in broker/tier/README.md. */
+ * and the invariants in broker/tier/review.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,3 +1,20 @@
+/* Suppose that the source changes from "delete, 7 days" to "compact". If the copy held the whole
+ * change back until an operator confirms it, it would erase every key after a week. It therefore
+ * gets no policy meanwhile, and removes nothing. The choice depends only on both clusters'
+ * present settings, so a held change survives a restart without stored state.
+ *
+ * Known limits:
+ * - Segments end at other offsets on the two clusters, so the copy may delete an expired record
+ *   before its source does.
+ * - A changed setting reaches the copy up to 20 seconds late, or when a mirror next runs. Until
+ *   then, the copy's cleanup follows the old one. Brokers therefore compact a mirror topic's
+ *   segment only 30 seconds after its last write. If the mirror cannot read the settings within
+ *   that time, the copy may compact records that the source keeps, and nothing reports that.
+ *   Records that arrive already expired wait for a new read of the settings, but only once in 15
+ *   seconds for each topic.
+ * - The destination takes a timestamp beyond message.timestamp.after.max.ms for that of a wrong
+ *   clock, and counts the record's retention from its arrival. Apache Kafka keeps such a record
+ *   for longer, if it accepted it under an earlier limit. */
 #include "console/features/mirror/copy/cleanup.h"
 
 const char *const cleanup_limit_names[CLEANUP_LIMIT_COUNT] = {

@@ -1,3 +1,12 @@
+/* The mirror compares the copy's last record with the source's. If the source has compacted or
+ * deleted that record, the leader epoch of the last batch still shows a truncation (KIP-320).
+ * The epoch alone is not enough, because a source that is restored from a snapshot uses its
+ * epochs again. A partition that has diverged continues only if the source has the very record
+ * again, and its report keeps that doubt across a restart.
+ *
+ * A high watermark below the copy's end is no evidence, because a leader that has crashed starts
+ * from its checkpoint. The mirror then fetches at the copy's end, and only OFFSET_OUT_OF_RANGE
+ * shows that the log is really shorter. */
 #include "console/features/mirror/copy/continuity.h"
 
 #include "common/base/crc32c.h"

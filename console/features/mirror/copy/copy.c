@@ -1,10 +1,20 @@
-/* Copies the records of all partitions. README.md draws the phases.
+/* Copies the records of all partitions. mirror_internal.h lists the phases.
  *
  * Happy path: one Fetch is outstanding on each source broker. Its records go to the destination's
  * leaders at once, and the next Fetch does not wait for their acknowledgement.
  *
  * Failure modes: any error, and any new leader of the source, returns the partition to
- * PHASE_LOCATING. The brokers refuse the appends that then no longer fit. */
+ * PHASE_LOCATING. The brokers refuse the appends that then no longer fit.
+ *
+ * The log end is the mirror's only position. If a retry or a second mirror sends the offsets 12
+ * and 13 again, the log already ends at 14, and the leader refuses them.
+ *
+ * Known limits:
+ * - A source that never returns the offsets just below its last stable offset keeps the
+ *   partition behind, and holds back the groups' offsets. An empty response is no evidence of a
+ *   gap, because Kafka also gives one while it reads tiered storage.
+ * - A topic that is deleted on both clusters keeps about 500 bytes for each partition until the
+ *   mirror restarts. */
 #include "common/wire/message_keys.h"
 #include "common/wire/messages/produce.h"
 #include "console/features/mirror/copy/topic_changes.h"

@@ -1,8 +1,21 @@
-/* A mirror copies topics from a source cluster to mirror topics, with their offsets. README.md
- * explains its rules, and common/wire/mirror.h those of the brokers. Event-loop thread only.
+/* A mirror copies topics from a source cluster to mirror topics, with their offsets.
+ * common/wire/mirror.h has the rules that the brokers enforce. Event-loop thread only.
  *
  * It keeps no state outside the destination, changes nothing on the source, and retries every
- * failure for as long as it runs. */
+ * failure for as long as it runs.
+ *
+ * A follower would be the obvious way to keep offsets, but it would bring the source's producer
+ * ids, leader epochs and open transactions along, and those collide with the destination's own.
+ * The mirror therefore reads only committed records, and appends them without producers.
+ *
+ * Invariants, and the files that explain them:
+ * 1. No holes: each append begins at the destination's log end, and covers every offset up to
+ * its own end (translate.c).
+ * 2. Continuity: it appends only to a copy that is a prefix of the source's log (continuity.c).
+ * 3. No skipped input: a group's offset arrives only after everything that the group had written
+ * by then (group_offsets.c).
+ * 4. No early removal: the copy removes only what both its present settings and the source's
+ * would remove (cleanup.c). */
 #pragma once
 
 #include "common/wire/mirror.h"

@@ -1,5 +1,8 @@
 /* The report job: stores each partition's state and the comparison's findings on the destination
- * (common/wire/mirror.h), and logs the progress while the mirror is not following its source. */
+ * (common/wire/mirror.h), and logs the progress while the mirror is not following its source.
+ *
+ * Every report is sent every five seconds. One heartbeat for all partitions would have to say
+ * which reports it vouches for when two mirrors overwrite each other's. */
 #include "common/base/quantity.h"
 #include "console/features/mirror/copy/mirror_internal.h"
 

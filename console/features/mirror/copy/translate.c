@@ -1,3 +1,8 @@
+/* A broker takes a hole outside a compacted range for lost data, so each gap gets a batch:
+ * - Markers and aborted records become a marker without a producer. With an empty batch instead,
+ *   librdkafka would show lag for good, and raise an error after ten such responses.
+ * - Compacted or deleted records become a placeholder, which brokers hide. With a marker
+ *   instead, kafka-go would deliver a record that the source does not have. */
 #include "console/features/mirror/copy/translate.h"
 
 #include "common/wire/legacy_message.h"

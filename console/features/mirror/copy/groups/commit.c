@@ -3,7 +3,21 @@
  * Happy path: a group gets the offsets that have changed since its last commit.
  *
  * Failure modes: after an error, a later sample commits the group's offsets. A group keeps those
- * that it has committed on the destination itself. */
+ * that it has committed on the destination itself.
+ *
+ * Known limits:
+ * - The age of a sample does not include its request's time in the network. A commit that is
+ *   delayed there for seconds can replace the newer offsets of another mirror, for about 30
+ *   seconds. A share group's start offset has no such age. mirror promote corrects that, unless
+ *   the commit arrives between its last sample and the promotion.
+ * - The mirror keeps the offsets of a group that the source has deleted.
+ * - If a start offset is delayed between the destination's two coordinators until after its
+ *   timeout, it can arrive after the share group's first member. The group may then get some
+ *   records again.
+ * - A mirror replaces a start offset that an operator has set on the destination, until the
+ *   share group has had a member there.
+ * - The destination keeps mirrored offsets for one more offsets.retention.minutes after a
+ *   promotion, unless their coordinator restarts. They then expire by the mirror's last commit. */
 #include "common/wire/message_keys.h"
 #include "common/wire/messages/alter_share_group_offsets.h"
 #include "common/wire/messages/offset_commit.h"

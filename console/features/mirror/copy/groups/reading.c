@@ -6,7 +6,11 @@
  *
  * Failure modes: a source before Kafka 3.0, and a group without a known coordinator, need a request
  * for each group, which an idle group gets only now and then. A group that cannot be read keeps its
- * earlier offsets. */
+ * earlier offsets.
+ *
+ * Known limit: while its share coordinator is down, Apache Kafka reports that a share group has
+ * no start offset. The destination then keeps the earlier one, and the mirror takes that for
+ * current. */
 #include "common/wire/message_keys.h"
 #include "common/wire/messages/describe_share_group_offsets.h"
 #include "common/wire/messages/offset_fetch.h"

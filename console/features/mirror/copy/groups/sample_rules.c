@@ -1,3 +1,14 @@
+/* A sample cannot last until the copy has caught up, because groups wait independently. Nor can
+ * each sample replace the one before, because under load the copy never reaches the latest end:
+ *
+ *   sample          7     8     9     10
+ *   source's end    100   150   200   250
+ *   copy's end      80    130   180   230
+ *
+ * Each partition therefore keeps one end until it has reached it, and each group keeps one
+ * sample's offsets until they are committed. Above, those of sample 7 are committed during
+ * sample 8. The ends are high watermarks, because a committed transaction may still lack its
+ * marker. */
 #include "console/features/mirror/copy/groups/sample_rules.h"
 
 bool sample_rules_take_end(struct sample_progress *progress, uint64_t sample, int64_t end)

@@ -1,5 +1,4 @@
-/* The decisions about samples of the groups' offsets, as pure functions. README.md explains them.
- */
+/* The decisions about samples of the groups' offsets, as pure functions. */
 #pragma once
 
 #include "common/base/prelude.h"

@@ -1,4 +1,4 @@
-/* Decides which offsets may be committed (invariant 3 of ../README.md).
+/* Decides which offsets may be committed (invariant 3 of ../mirror.h).
  *
  * Happy path: after the offsets, a sample reads the source's ends, and waits a moment for the copy.
  * A group that is still held keeps the offsets, and a later sample commits them.

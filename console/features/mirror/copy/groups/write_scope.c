@@ -1,3 +1,10 @@
+/* The ACLs must have been read after the offsets, or they could lack a right that the
+ * application has used. A revoked right still counts, because an operator may cut a producer off
+ * while its last records have yet to be copied.
+ *
+ * Known limit: a mirror knows only the ACLs that it has read since its start. If a producer's
+ * right to write was revoked before that, and another application may write the topic, the
+ * producer's group does not wait for the records that are still missing. */
 #include "console/features/mirror/copy/groups/write_scope.h"
 
 #include "common/base/hash.h"
