@@ -284,6 +284,8 @@ static void lose_first_segment(const char *policy)
     assert_int_equal(described()->segments.items->start_offset, 0);
 }
 
+/* The only replica loses a segment. It would stay damaged if the backup predated a compaction that
+ * removed tombstones. */
 static void a_missing_segment_is_repaired_from_the_backup(void **state)
 {
     (void)state;

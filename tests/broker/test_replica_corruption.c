@@ -881,6 +881,7 @@ static struct three_brokers *restore_leader(void (*stop_follower)(struct three_b
     return t;
 }
 
+/* The leader was restored from a backup. The partition waits for a replica that has its records. */
 static void test_reassignment_waits_for_recovering_leader(void **state)
 {
     (void)state;
@@ -1214,6 +1215,8 @@ static void lose_start_and_checkpoints(int lost_records, bool keeps_epochs)
     three_brokers_free(t);
 }
 
+/* The first segment is lost with every file that shows where the log began. All that another
+ * replica has survives. */
 static void test_unknown_start_is_not_adopted_by_followers(void **state)
 {
     (void)state;
@@ -1303,6 +1306,7 @@ static void test_new_copy_of_meta_properties_is_durable(void **state)
     three_brokers_free(t);
 }
 
+/* A follower that crashes while it copies the partition again keeps its old log. */
 static void test_follower_restarts_during_copy(void **state)
 {
     (void)state;

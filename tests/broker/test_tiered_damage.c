@@ -252,6 +252,7 @@ static void advance_past_follower(struct three_brokers *t)
     brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
 }
 
+/* Only a stopped follower has the records of a damaged object. They survive once it returns. */
 static void a_returning_follower_reads_back_without_a_budget(void **state)
 {
     (void)state;
@@ -358,6 +359,8 @@ static void corruption_that_one_replica_reads_is_replaced_or_reported(void **sta
     }
 }
 
+/* Every copy of a batch in __remote_log_metadata is damaged. After DeleteRecords, the segments that
+ * their leaders know survive. */
 static void deleting_damaged_metadata_makes_the_leader_write_it_again(void **state)
 {
     (void)state;

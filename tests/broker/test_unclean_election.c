@@ -189,6 +189,8 @@ static void lose_last_in_sync(int64_t idle_ms)
     three_brokers_free(t);
 }
 
+/* After an unclean election while the longest log is offline, that log's extra records are set
+ * aside. */
 static void test_last_in_sync_dies(void **state)
 {
     (void)state;

@@ -8,6 +8,10 @@ The programs print these lines, and any other line is a log message:
     failed VALUE REASON
     received VALUE PARTITION OFFSET
     error REASON                      the library gave the consumer's application an error
+
+By default, Sarama and aiokafka use acks=1, kafka-go uses acks=0, and the others use acks=all. Only Java, franz-go and
+kafka-python are idempotent. A new group starts at the beginning with franz-go and kafka-go, and otherwise at the end.
+Sarama also gets Producer.Return.Successes, without which an application sees no acknowledgement.
 """
 
 import collections

@@ -1,4 +1,8 @@
-"""Counts the lost, duplicated and skipped records of one client, and decides which of them are faults of the broker."""
+"""Counts the lost, duplicated and skipped records of one client, and decides which of them are faults of the broker.
+
+A record may be lost only with acks=0 in a fault, and stored twice only in a fault. A group may receive a record
+again, but never skip one. A program may report errors and exit, but must have finished two minutes after a step.
+"""
 
 import collections
 import dataclasses

@@ -1,6 +1,20 @@
 """Takes unconfigured clients on three unconfigured nodes through faults and planned changes, and counts their records.
 
-Exits with 1 if a promise is broken. README.md has the method.
+Exits with 1 if a promise is broken.
+
+    python3 -m tests.default_clients.run --steps isolate --clients sarama aiokafka
+    python3 -m tests.default_clients.run --kafka
+
+It needs root for its network namespaces, kcat, Java, Maven, Go and npm, and takes about ten minutes. The logs stay in
+build/default-clients.
+
+Each library has a topic of three partitions, a producer that sends 20 records a second, and a group with one
+consumer. The steps run in order on one cluster, and a fault lasts 15 seconds. After each step the traffic stops, the
+groups read to the end, and kcat reads what the topics hold.
+
+The test restarts a consumer that has not found added partitions after ten seconds, since some libraries look only
+every ten minutes, and kafka-go never does. It also restarts a program that still reports errors 15 seconds after a
+topic's recreation, as franz-go does on Kafka too. The group must still skip nothing.
 """
 
 import argparse

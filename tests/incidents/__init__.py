@@ -1,1 +1,1 @@
-"""Tests the verdicts of the console against real nodes and real clients. See README.md."""
+"""Tests the verdicts of the console against real nodes and real clients. See run.py."""

@@ -1,4 +1,15 @@
-"""Compares what the console says with what the clients experience, and acts on what it says."""
+"""Compares what the console says with what the clients experience, and acts on what it says.
+
+These rules apply through every bootstrap broker, whose verdicts must agree by the third attempt:
+
+- If an operation has failed for 30 s, `cluster check` is not ok, unless the clients are to blame and a notice names
+  their mistake. Nor is it ok if a link between nodes has been blocked for 30 s.
+- The console does not call a running node down, or a working quorum lost.
+- If it calls a restart safe, the test restarts that node. What worked before works within 30 s of the stop and of the
+  start.
+- If it advises a command, the test runs it. What worked before still works, and the verdict gets no worse.
+- Once the faults are repaired, all operations work, the check is ok, and every acknowledged record can be read.
+"""
 import collections
 import logging
 import os

@@ -1,4 +1,16 @@
-"""Runs seeded incidents, or a healthy cluster, and tests the console's verdicts. Needs root. See README.md."""
+"""Runs seeded incidents, or a healthy cluster, and tests the console's verdicts. Needs root and nftables.
+
+    python3 -m tests.incidents.run --seed 0 --count 150 --jobs 12    # tests/long.sh incidents
+    python3 -m tests.incidents.run --healthy 3600                    # tests/long.sh healthy
+
+Each seed starts a cluster in its own network namespaces, injects one or two faults, and takes two to three minutes.
+It repeats the layout and the faults, but not their timing. A failed seed leaves its logs in
+$BARNABAS_BUILD/incidents/SEED. A starved cluster has outages of its own, so run a seed that failed under load again
+alone.
+
+The console and the clients share a host, so no fault separates them. No data is lost for good, so advice with
+--confirm runs with --dry-run.
+"""
 import argparse
 import collections
 import concurrent.futures

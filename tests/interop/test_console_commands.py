@@ -2,6 +2,13 @@
 
 Each side gets its own copy of the topic, group or user, and Kafka's tools read the state afterwards. The sides must agree on
 success and on that state, unless the case states an intended difference. Then the views are compared through a slow network.
+
+The console differs from Kafka's tools on purpose in these cases:
+
+- A change that is already in effect, such as adding an existing voter, succeeds and says so.
+- Deleting ACLs that do not exist, and an unclean election of a partition that has a leader, are errors, because they
+  are probably typing mistakes. So are two JSON documents in one file, and a CSV line without an offset.
+- A time without milliseconds or a zone is local time. The zone +0530 is +05:30, which Kafka reads as +05.
 """
 import datetime
 import itertools

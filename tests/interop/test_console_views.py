@@ -1,5 +1,9 @@
 """Compares the console's JSON with the output of Kafka's tools on an idle cluster: first with all brokers up, then
 with one stopped and a reassignment to it pending.
+
+The console differs on purpose in three cases. A partition with fewer replicas than min.insync.replicas is under its
+minimum only if a replica is out of sync. A fallback of retention.ms is shown in that config's own unit. A voter that
+has not fetched has no end offset or lag.
 """
 import json
 import os

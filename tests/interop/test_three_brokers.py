@@ -19,7 +19,9 @@ from tests.support.software import CLUSTER_ID
 
 pytestmark = pytest.mark.interop
 
-FAILOVER_CLIENTS = ['python', 'go', 'java']  # README.md explains why 'node' is left out.
+# 'node' is left out: the retries of kafkajs 2.2.4 can lose messages when leadership moves, if a send() has several partitions.
+# sarama 1.60.1 passes, but 1.45.2 sometimes reorders its retries and fails with OUT_OF_ORDER_SEQUENCE_NUMBER.
+FAILOVER_CLIENTS = ['python', 'go', 'java']
 
 
 def trim_metadata_log(servers):
@@ -118,7 +120,7 @@ def test_tools(tools):
 
 
 def check_other_tool_options(servers, tools):
-    """Covers the remaining tool options that README.md lists."""
+    """Covers the remaining options of Kafka's tools."""
     at, controllers = ['--bootstrap-server', servers.bootstrap], ['--bootstrap-controller', servers.brokers[0].controller_address]
     topic = 'made-1-0'
     tools(r'^\s*$', 'TopicCommand', *at, '--create', '--topic', topic, '--if-not-exists')

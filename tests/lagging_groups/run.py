@@ -1,4 +1,22 @@
-"""Stages one or two faults for each seed, judges the first screen of an open console, presses `*`, and follows the advice."""
+"""Stages one or two faults for each seed, judges the first screen of an open console, presses `*`, and follows the advice.
+
+    python3 -m tests.lagging_groups.run --count 100 --jobs 12    # in tests/long.sh groups
+
+Each seed stages one scenario beside 30 idle groups and a healthy one, and takes one to four minutes. Any 33
+consecutive seeds have every scenario, and any 132 every combination with a client and a protocol. On a busy machine,
+--slack extends the deadlines. The criteria are:
+
+- UNNAMED: the screen did not name a failing application within two minutes after its usual pause, or dropped it
+  again.
+- WRONG: the first incident was not a staged cause, a harm was not below its cause, or an unrelated application was
+  shown as a harm.
+- MISSED: no `cluster check` gave a group the right diagnosis, or an estimate of the time left was off by more than a
+  third.
+- FAILED: an idle or healthy group was named, `*` did harm or did not fix a fault that has a safe remedy, or the
+  advice failed. This is never tolerated.
+
+The idle groups never had members, retention deletes nothing, and no fault affects the controller.
+"""
 import argparse
 import collections
 import concurrent.futures
@@ -29,7 +47,7 @@ KEPT_S = 40  # The screen must keep naming an application for this long. It is a
 STEADY_S = 10  # The incidents must be right in all samples of this period.
 SCREEN_INTERVAL_S, CHECK_INTERVAL_S = 2, 5
 IDLE_GROUPS = 30
-# The percentage of the seeds that may miss each criterion. README.md describes them.
+# The percentage of the seeds that may miss each criterion. The docstring describes them.
 TOLERATED = {'UNNAMED': 3, 'WRONG': 5, 'MISSED': 5, 'FAILED': 0}
 # Node 1 is the controller, and leads the internal topics. The other nodes start only for a fault of the cluster.
 SETTINGS = (*KAFKA_TIMEOUTS, 'auto.leader.rebalance.enable=false', 'offsets.topic.replication.factor=1',

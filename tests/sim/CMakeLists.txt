@@ -1,6 +1,6 @@
 add_subdirectory(env)
 
-# The deterministic cluster simulator; see README.md.
+# The deterministic cluster simulator; see tests/README.md.
 program(sim
   SOURCES main.c fixed_version.c simulation.c broker_node.c faults/faults.c faults/multi_node_faults.c faults/disk.c
     faults/bit_flip.c faults/derived_files.c faults/restarts.c faults/old_disks.c faults/fault_coverage.c result.c checkers/client_history.c

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs 200 ordinary simulator seeds and 58 others, or COUNT ordinary ones from FIRST_SEED on.
 # Further arguments are options of the simulator, such as --tiering.
-# Fails if a seed fails, or if too many have an excused loss; see "Excused losses" in README.md.
+# Fails if a seed fails, or if too many have an excused loss; see "Exemptions and excused losses" in tests/README.md.
 # tests/long.sh sim runs thousands of new ones.
 # Pass the program of the release build, which is much faster than a sanitizer build.
 set -uo pipefail

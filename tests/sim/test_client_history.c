@@ -1,4 +1,4 @@
-/* What the client history accepts after a loss. Source: "Excused losses" in tests/sim/README.md. */
+/* What the client history accepts after a loss. Source: checkers/excused_losses.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
-/* What the simulator expects of brokers when damaged remote segments overlap. Source: the
- * invariant about deleted, cut and changed objects in tests/sim/README.md. */
+/* What the simulator expects of brokers when damaged remote segments overlap. Source: the invariant
+ * about deleted, cut and changed objects in tests/sim/faults/object_damage.h. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -4,7 +4,13 @@
  *     test_console_verdicts [FIRST_SEED COUNT]      With one seed, it prints every change of
  * verdict.
  *
- * Source: common/docs/scripting.md, "Health checks". */
+ * Source: common/docs/scripting.md, "Health checks".
+ *
+ * No verdict may be ok once a broker has been in trouble for 15 s, or a group for 80 s or three
+ * commit intervals. Less than 1 % of the healthy minutes may have an alarm.
+ *
+ * In this model, a frozen broker pauses for at least 0.8 s and half of the time, a slow consumer
+ * has at most 80 % of the producers' rate, and a broker's fault does not affect clients. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,1 +1,1 @@
-"""Differential test of barnabasd against Apache Kafka. See README.md in this directory."""
+"""Differential test of barnabasd against Apache Kafka. See tests/README.md."""

@@ -1,4 +1,12 @@
-"""A scenario is a seeded sequence of requests on its own topics and groups, so it can be replayed alone."""
+"""A scenario is a seeded sequence of requests on its own topics and groups, so it can be replayed alone.
+
+It has 100 steps, and is named by a family and a seed. Seed 0 sends every version of every API of the family. A
+scenario ends early when the brokers' states may have diverged.
+
+Scenarios do not compare message texts, sizes on disk, the order of unordered results, or a partial batch at the end
+of a fetch. They exercise no timers, restarts or replication. The families of --tiered are a separate run, because
+they need the retention timer.
+"""
 import collections
 import enum
 import random

@@ -1,9 +1,14 @@
-"""Runs Apache Kafka's own integration tests against barnabasd processes (see ../README.md).
+"""Runs Apache Kafka's own integration tests against barnabasd processes.
 
 A TEST is a suite (clients, streams, server, tools), Class, Class.method or Class.method#INVOCATION, and may contain wildcards. @FILE reads
 arguments from a file. Without a TEST, all suites run. The data directories are created in $TMPDIR.
 
 Exit status: 0 if no test failed, 1 if a test failed or a node crashed, 2 if the tests could not be run.
+
+The classes in adapter/ replace Kafka's test kit, so each test gets the nodes and settings that it declares. Where a
+test inspects a broker object, the adapter sends a request or reads the log directory. Deleted topics are not held,
+and a metadata.version below 3.7-IV2 is raised. Tests on the older QuorumTestHarness construct brokers in the JVM, and
+do not run. CI runs those in short.txt. The results and the logs of failed tests stay in build/kafka-tests.
 """
 import argparse
 import collections

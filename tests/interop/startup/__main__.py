@@ -1,4 +1,4 @@
-"""Compares what starts Apache Kafka and Barnabas, and which clients they admit. See README.md."""
+"""Compares what starts Apache Kafka and Barnabas, and which clients they admit. See harness.py."""
 import argparse
 import fnmatch
 import importlib

@@ -1,4 +1,13 @@
-"""Gives one input to Apache Kafka and to Barnabas, and compares the verdicts. See README.md."""
+"""Gives one input to Apache Kafka and to Barnabas, and compares the verdicts.
+
+Whatever starts Kafka must start Barnabas and admit the same clients. Each module in inputs/ has a function
+generate(context) that yields Input objects. An input declares what Kafka does, and the test fails if Kafka does
+something else, so an input cannot pass because it is broken for both brokers.
+
+An input may list a difference, which must then exist. A Refusal gives the reason, the remedy that Barnabas's error
+must name, and the settings with which the brokers agree. A tolerance says why it is harmless that Barnabas accepts
+more, and never covers the clients that must be turned away.
+"""
 import dataclasses
 import json
 import os

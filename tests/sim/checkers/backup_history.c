@@ -1,3 +1,8 @@
+/* Limits of the fault model:
+ * - Once a topic's tiering has been turned off, its backup is checked only after the last fault.
+ *   A deleted topic's description may be left over if it has no segment or arrives late.
+ *   Exposure times are checked only for the current leader's records, once it has reported an
+ *   end offset. */
 #include "tests/sim/checkers/backup_history.h"
 
 #include <stdio.h>

@@ -1,3 +1,6 @@
+/* Invariants:
+ * - No controller accepts partitions beyond the memory of a broker, fenced or not, and the
+ *   image's sums match a recount. */
 #include "tests/sim/checkers/capacity.h"
 
 #include "broker/metadata/topic_memory.h"

@@ -1,6 +1,13 @@
 /* Checks the files of compacted replicas: a replica that holds a deleted record must hold its
  * tombstone, and one that holds a transaction's records must hold its marker, once its high
- * watermark has passed them. Such a violation is permanent, so occasional scans find it. */
+ * watermark has passed them. Such a violation is permanent, so occasional scans find it.
+ *
+ * Limits of the fault model:
+ * - Only runs with transactions compact logs. Their replicas are compared by batch header.
+ *   delete.retention.ms is under a second, and log.cleaner.replica.timeout.ms is under two in
+ *   most runs, so ordinary outages exceed both. The cleaner rolls the coordinators' partitions
+ *   from 1 to 2,000 bytes on, instead of 1 MiB.
+ * - __share_group_state is pruned during a run, so its batches are compared by header. */
 #include <stdio.h>
 #include <string.h>
 

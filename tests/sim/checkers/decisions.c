@@ -1,4 +1,14 @@
-/* The linker passes the calls through this file. */
+/* The linker passes the calls through this file.
+ *
+ * Invariants:
+ * - A broker in maintenance replaces a leader only in a preferred election, or if no other ISR
+ *   member is healthy.
+ * - An evacuation moves only the leaders of an evacuated broker, and only to one that is not. No
+ *   preferred election undoes it. After the last fault, it hands off every leader that can move.
+ * - An I/O error takes a log directory offline, and never marks a replica as corrupt. A
+ *   recovering leader waits its whole timeout, not counting the time before a majority of the
+ *   voters has started. A heartbeat response waits for the commit, and every revocation has a
+ *   deadline. */
 #include "tests/sim/checkers/decisions.h"
 
 #include "broker/controller/controller_internal.h"

@@ -1,3 +1,6 @@
+/* Invariants:
+ * - No log directory begins to refuse writes while its disk has reclaimable data. Finally, the
+ *   live, set-aside and free bytes of each account match the disk, and nothing is promised. */
 #include "tests/sim/checkers/disk_account.h"
 
 #include "broker/log/dir/dir_account.h"

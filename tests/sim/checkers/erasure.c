@@ -1,3 +1,11 @@
+/* A false alarm is possible if a broker's confirmation of a purge commits only after its disks
+ * were restored, because the restored copy is then searched.
+ *
+ * Invariants:
+ * - A broker that confirms a purge has no record of the topic in any file, even after a power
+ *   failure. A finished purge leaves none in the object store. A broker that is restored from an
+ *   older copy erases the records again, or has the purge wait for the damaged journal that has
+ *   them. A purge finishes unless it needs an operator, or names the upload of a dead broker. */
 #include "tests/sim/checkers/erasure.h"
 
 #include <string.h>

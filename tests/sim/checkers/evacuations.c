@@ -1,4 +1,8 @@
-/* The checks read the rows themselves, and share no rule with the controller. */
+/* The checks read the rows themselves, and share no rule with the controller.
+ *
+ * Invariants:
+ * - The controller forgets an evacuation only after the broker has led each of its preferred
+ *   partitions again, and finally forgets them all. */
 #include "tests/sim/checkers/evacuations.h"
 
 #include "broker/metadata/stored_tables.h"

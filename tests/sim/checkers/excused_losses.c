@@ -1,3 +1,13 @@
+/* After an excused loss, these things are no longer checked:
+ * - After a damaged range or a lost start of a log, the records at those offsets.
+ * - After a lost end of a log, the lost records, the high watermark and a share group's
+ *   progress.
+ * - In the whole partition, lookups by timestamp, gaps in sequence numbers, acknowledged records
+ *   without a known offset, and the outcomes of transactions. Nor is the topic's restore.
+ * - In a coordinator's partition, the offsets, ownership, fencing, outcomes and deliveries of
+ *   its groups or transactional ids.
+ * - After a lost start or end of __remote_log_metadata, everything. The run ends before its
+ *   final checks, because any tiered partition may depend on those records. */
 #include "tests/sim/checkers/excused_losses.h"
 
 #include <string.h>

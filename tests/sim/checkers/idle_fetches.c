@@ -1,4 +1,8 @@
-/* The linker passes the calls through this file. */
+/* The linker passes the calls through this file.
+ *
+ * Invariants:
+ * - A Fetch without a session skips a partition only if the consumer is at its end and may still
+ *   read it from that replica. */
 #include "tests/sim/checkers/idle_fetches.h"
 
 #include "broker/api/fetch/fetch_sessionless.h"

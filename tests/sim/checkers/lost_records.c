@@ -12,7 +12,15 @@
  *
  * The committed offsets of an untracked partition are unknown, so its faults go on. Its replicas
  * must keep such records too, until an unclean election or the operator accepts their loss. The
- * operator acts only on a reported conflict, so an unreported one keeps the ISR from filling. */
+ * operator acts only on a reported conflict, so an unreported one keeps the ISR from filling.
+ *
+ * Limits of the fault model:
+ * - The faults end once the replicas of a restored leader are too late, except in topics that
+ *   are deleted or elected uncleanly. There, an unreported conflict shows only as an ISR that
+ *   does not fill. The scrubber runs at its default rate after the last fault.
+ *
+ * A false alarm is possible if the healing scenario withholds the damaged disk beyond the
+ * deadline, which counts from the last fault. */
 #include "tests/sim/checkers/lost_records.h"
 
 #include <stdio.h>

@@ -1,4 +1,8 @@
-/* The linker passes the calls through this file. */
+/* The linker passes the calls through this file.
+ *
+ * Invariants:
+ * - A Metadata response matches the broker's image, and redirects the clients of a leader that
+ *   may have been replaced. */
 #include "tests/sim/checkers/metadata_responses.h"
 
 #include "broker/api/handlers.h"

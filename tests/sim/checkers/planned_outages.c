@@ -1,4 +1,9 @@
-/* The checks read the rows themselves, and share no rule with the controller. */
+/* The checks read the rows themselves, and share no rule with the controller.
+ *
+ * Invariants:
+ * - The controller marks no node for a planned outage that, with the nodes that are marked
+ *   already, would take a partition below its minimum or the quorum below a majority, unless the
+ *   request allows that. */
 #include "tests/sim/checkers/planned_outages.h"
 
 #include "broker/metadata/stored_tables.h"

@@ -1,6 +1,11 @@
 /* Short-lived producers write records with any timestamps, while servers stop and crash and
  * replicas are reassigned. Every replica must know a producer for producer.id.expiration.ms after
- * its last write, or for as long as its transaction is open, and must forget it soon afterwards. */
+ * its last write, or for as long as its transaction is open, and must forget it soon afterwards.
+ *
+ * Limits of the fault model:
+ * - --producer-expiry runs a cluster of its own, without tiered storage. Its faults are stops,
+ *   crashes and power failures, at least six seconds apart. Other runs are too short for a
+ *   producer to expire. */
 #include "tests/sim/checkers/producer_expiry.h"
 
 #include "broker/env/trusted_clock.h"

@@ -1,3 +1,9 @@
+/* Limits of the fault model:
+ * - The backup history is 0, up to 30 s, or a week. It is measured by the nodes' clocks, so
+ *   after a jump of minutes only the week is still checked. The operator finally purges the
+ *   points that cannot expire within 35 s. A deleted topic's points all expire, also those
+ *   before a loss. Descriptions and archives are not damaged, and a damaged segment that only
+ *   earlier points need is not repaired. */
 #include "tests/sim/checkers/restore_points.h"
 
 #include "broker/backup/backup_internal.h"

@@ -1,6 +1,13 @@
 /* Any number of clocks may be wrong by minutes, and a cluster may rightly adopt such a time. Any
  * number may also share an error of years, but for much less than clock.trust.delay.ms. No node
- * that has ever had the right time may therefore expire data by such a time. */
+ * that has ever had the right time may therefore expire data by such a time.
+ *
+ * Limits of the fault model:
+ * - A clock is wrong by years for at most 20 s. With --clock-jumps, all nodes may share such an
+ *   error for up to 17 s, or all but one broker for 34 s. A clock is corrected as soon as a node
+ *   without peers or a stored time trusts it, or a restarted node that shares it has lost its
+ *   doubt, and before a node starts in the past with a lost disk. No run lasts for
+ *   clock.trust.delay.ms: after the last fault, the operator confirms every unproven time. */
 #include "tests/sim/faults/clocks.h"
 
 #include "broker/env/trusted_clock.h"

@@ -2,7 +2,14 @@
  * running and on stopped servers. Sometimes it deletes all files with one suffix.
  *
  * Such damage must have no visible effect, unless the log has also lost its segment. No server is
- * protected from it. */
+ * protected from it.
+ *
+ * Limits of the fault model:
+ * - Once a batch is damaged, a power loss does not tear the sectors of the commit points.
+ *   Otherwise the damage would look like a torn write. Commit points, gap indexes and other
+ *   ".deleted" files are damaged or removed only in runs that damage no batches.
+ * - meta.properties is not damaged together with its copy, which would amount to a lost disk. No
+ *   copy is removed while its file is damaged, because that is how an operator edits the file. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,13 @@
-/* Passes the bucket from a destroyed cluster to the next one, and plans the restores. */
+/* Passes the bucket from a destroyed cluster to the next one, and plans the restores.
+ *
+ * Limits of the fault model:
+ * - A restoring cluster is new, and its source has stopped. The only damage that it meets in the
+ *   source is one missing object of an uncompacted topic. If it has the source's id and prefix,
+ *   it claims the prefix only after the restores, because that discards the source's cluster
+ *   description. Another cluster's claim arrives only after the last fault.
+ *
+ * Invariant: no cluster changes or deletes an earlier one's objects, or writes after another's
+ * claim. */
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/workloads/disaster.h"

@@ -1,4 +1,9 @@
-/* The fault scheduler: injects faults at random intervals, from the kinds enabled for this seed. */
+/* The fault scheduler: injects faults at random intervals, from the kinds enabled for this seed.
+ *
+ * Controllers lose their disks one at a time, and a cluster's only controller or only broker
+ * keeps its disks. Runs are too short for a producer epoch to overflow, or for a transactional
+ * id to expire. The other limits of the fault model are at the top of the files that they
+ * concern. */
 #include "common/base/assert.h"
 #include "tests/sim/checkers/transactions.h"
 #include "tests/sim/faults/clocks.h"

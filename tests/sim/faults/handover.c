@@ -1,4 +1,9 @@
-/* A phase of a handover lasts for milliseconds, so faults at random times would rarely meet it. */
+/* A phase of a handover lasts for milliseconds, so faults at random times would rarely meet it.
+ *
+ * Limits of the fault model:
+ * - A request that competes with a handover is sent in the counted phase, and may arrive in a
+ *   later one. A write that times out, or that a full disk or an isolated leader fails, may be
+ *   duplicated with or without a handover. */
 #include "tests/sim/faults/handover.h"
 
 #include <stdio.h>

@@ -1,6 +1,13 @@
 /* The faults that provoke self-healing: brokers die for good or for about the rebuild delay, log
  * directories are lost, racks flap, disks fill with other data, and a broker is added. They strike
- * whatever the state of the partitions and of the quorum. */
+ * whatever the state of the partitions and of the quorum.
+ *
+ * Limits of the fault model:
+ * - At least three brokers survive. After self-healing has converged, a dead broker or lost
+ *   directory returns if it still has a replica, so that the workloads can finish. A dead voter
+ *   returns if it has never registered, or the others cannot form a quorum. Only one run in five
+ *   waits for the later rounds of a disk's relief, and none for the ten minutes for which a dead
+ *   broker's unfinished upload is kept. */
 #include "broker/log/log_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "broker/replica/follower/follower.h"

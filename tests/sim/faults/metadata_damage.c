@@ -3,7 +3,11 @@
  * A round leaves one intact copy of everything. It damages several files of one server, or a
  * different log batch on every server, and only records that all controllers have. A sole
  * controller keeps its newest snapshot and the log after it. The damaged servers often restart at
- * once, so that they cannot repair from memory. The next round waits until all damage is gone. */
+ * once, so that they cannot repair from memory. The next round waits until all damage is gone.
+ *
+ * Limits of the fault model:
+ * - Metadata files are damaged only where every controller has the records. A sole controller's
+ *   quorum-state is overwritten only while it leads and has committed a record of its epoch. */
 #include "tests/sim/faults/metadata_damage.h"
 
 #include <stdio.h>

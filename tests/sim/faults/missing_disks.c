@@ -1,5 +1,10 @@
 /* A process that has none of the server's disks is a substitute. The checkers do not see it, and
- * take the server for down, so they report whatever it makes the real servers give up or accept. */
+ * take the server for down, so they report whatever it makes the real servers give up or accept.
+ *
+ * Limits of the fault model:
+ * - No disk is unmounted in runs with self-healing or a disaster, and none is wiped meanwhile.
+ *   All controllers are formatted again only in a static quorum whose nodes are all ready, and
+ *   then run without the broker role. */
 #include "tests/sim/faults/missing_disks.h"
 
 #include "broker/log/state/log_dir.h"

@@ -1,3 +1,10 @@
+/* Limits of the fault model:
+ * - In runs with tiered storage, the topics of all workloads are tiered, except for the
+ *   compacted one. An object that arrives after its put has failed may be left over, because
+ *   brokers do not list the bucket.
+ *
+ * Invariant: a single broker finishes all writes while the object store hangs, and a hung store
+ * delays no shutdown. */
 #include "tests/sim/faults/object_store.h"
 
 #include "broker/log/repair/local_start.h"

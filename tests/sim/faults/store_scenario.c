@@ -1,3 +1,11 @@
+/* Limits of the fault model:
+ * - --revert, --copy and --full-disks each run a cluster of their own, without consumers,
+ *   transactions, compaction, purges, lost disks or damaged batches. An ordinary seed runs that
+ *   cluster after its others. The snapshots are of the disks at one instant, a cluster is
+ *   reverted once, and no request of the lost branch arrives afterwards. That branch erases no
+ *   backed-up record, and the operator claims the lease. A copy has no producer and no fault but
+ *   a crash and the store's, and is switched off if it takes the lease from a silent original.
+ *   Other data leaves the reserved space alone. */
 #include "tests/sim/faults/store_scenario.h"
 
 #include "common/base/mem.h"

@@ -1,4 +1,7 @@
-/* Lists groups and transactions, and describes the KIP-848 group, while they change and move. */
+/* Lists groups and transactions, and describes the KIP-848 group, while they change and move.
+ *
+ * Invariant: target assignments never overlap, and a listing names no group or transactional id
+ * twice. */
 #include "broker/coordinator/runtime/coordinator.h"
 #include "common/wire/messages/consumer_group_describe.h"
 #include "common/wire/messages/list_groups.h"

@@ -1,3 +1,8 @@
+/* Limits of the fault model:
+ * - A mirror's source is imaginary. It neither fails nor deletes records, and its offsets stay
+ *   far below 2^31. The mirror is the simulator's own, and not the console's. It copies start
+ *   offsets only in runs with a share group. About one in seven runs with mirrors lasts long
+ *   enough for a mirror to become silent, which it does after the last fault. */
 #include "tests/sim/workloads/mirror_source.h"
 
 #include "broker/log/format/batch_rewrite.h"

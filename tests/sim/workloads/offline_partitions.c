@@ -2,7 +2,13 @@
  * all brokers run, it requests an unclean election for any partition, internal ones included, whose
  * candidates have all lost their log directory. It also accepts the loss of records that a leader
  * cannot load, because their remote log metadata is lost. Every other partition must recover by
- * itself. */
+ * itself.
+ *
+ * Limits of the fault model:
+ * - If a log directory is unreadable at startup, a new, empty partition whose directory
+ *   assignment never reached the controller looks like a lost replica. If that was the last ISR
+ *   member, the partition needs an unclean election. The simulated operator requests it, as
+ *   after the loss of the last eligible replica's disk. */
 #include <stdio.h>
 
 #include "broker/metadata/held_topics.h"

@@ -1,4 +1,6 @@
-/* The lifecycle of a rebalancing consumer, and its side of the consumer protocol. */
+/* The lifecycle of a rebalancing consumer, and its side of the consumer protocol.
+ *
+ * Invariant: a commit from before a partition's revocation is fenced. */
 #include "tests/sim/workloads/rebalancer.h"
 
 #include <stdio.h>

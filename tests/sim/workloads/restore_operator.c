@@ -1,4 +1,7 @@
-/* Restores one topic, and compares the cluster's reports with the plan. */
+/* Restores one topic, and compares the cluster's reports with the plan.
+ *
+ * Invariant: a restore can be repeated, names a missing object and counts the transactions that
+ * it aborts. After a take-over, the source can be removed. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>

@@ -1126,6 +1126,7 @@ static void test_commit_points_after_start_on_full_disk(void **state)
     fixture_free(fx);
 }
 
+/* After a crash, a damaged batch and its producer's retry leave one copy of the batch. */
 static void test_retry_of_damaged_batch_waits(void **state)
 {
     (void)state;
@@ -1143,6 +1144,8 @@ static void test_retry_of_damaged_batch_waits(void **state)
     fixture_free(fx);
 }
 
+/* A power cut during a truncation, with damage below it, loses nothing that the truncation
+ * keeps. */
 static void test_commit_point_survives_crash_during_truncation(void **state)
 {
     (void)state;
@@ -1208,6 +1211,8 @@ static void test_torn_write_lacks_one_bit(void **state)
     fixture_free(fx);
 }
 
+/* The active segment is removed, and the broker crashes after a later write. Nothing is lost,
+ * because that write restores the file. */
 static void test_append_restores_removed_segment(void **state)
 {
     (void)state;
@@ -1657,6 +1662,8 @@ static struct log_fixture *open_with_hidden_timestamps(bool is_rolled)
     return fx;
 }
 
+/* After a restart, a segment whose newest batches are damaged stays until its repair shows that it
+ * has expired. */
 static void test_damage_does_not_shorten_retention(void **state UNUSED)
 {
     for (int variant = 0; variant < 2 * RESTARTS; variant++) {
