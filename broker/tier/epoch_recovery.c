@@ -5,7 +5,10 @@
  * also lacks the epochs that begin in damaged batches, whose repair may need a remote segment.
  *
  * An epoch starts at the same offset in every log that has it, so only the choice of the previous
- * epoch is open. The highest one is right unless an unclean election has discarded its records. */
+ * epoch is open. The highest one is right unless an unclean election has discarded its records.
+ *
+ * Known limit: an epoch that begins and ends within the damage is such a guess. The broker warns
+ * of it, and may not make it after a second restart. */
 #include "broker/log/log.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/tier_internal.h"

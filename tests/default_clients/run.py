@@ -39,7 +39,11 @@ LEAD_OUT_S = 7  # kafka-go refreshes its metadata every 6 s at the latest.
 
 
 def parse_options(arguments):
-    parser = argparse.ArgumentParser(prog='python3 -m tests.default_clients.run', description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog='python3 -m tests.default_clients.run',
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
     parser.add_argument('--steps', nargs='+', choices=STEPS, default=STEPS, metavar='STEP', help=', '.join(STEPS))
     parser.add_argument(
         '--clients', nargs='+', choices=LIBRARIES, default=LIBRARIES, metavar='CLIENT', help=', '.join(LIBRARIES)

@@ -177,7 +177,7 @@ def run_seed(options, seed):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--seed', type=int, default=0, help='the first seed')
     parser.add_argument('--count', type=int, default=1, help='the number of seeds')
     parser.add_argument('--jobs', type=int, default=12, help='the most clusters that run at once; fewer on a busy machine')

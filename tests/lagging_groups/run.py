@@ -353,7 +353,7 @@ def run_seed(task):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('seeds', type=int, nargs='*', help='these seeds, instead of --seed and --count')
     parser.add_argument('--seed', type=int, default=1, help='the first seed')
     parser.add_argument('--count', type=int, default=100)
