@@ -1,3 +1,26 @@
+/* A group's members and offsets are charged to the last principal that enlarged them, and a
+ * transactional id to the principal that created it. The coordinators' records name that
+ * principal in a header, so a restart or a failover does not empty its share. Loaded or
+ * replicated producer state, and records of anonymous clients or of Kafka, count only towards
+ * the budget until a client uses them.
+ *
+ * A request is charged from its first bytes until it has been answered and its records have been
+ * written. If it does not fit, it waits, but only behind the same principal's requests of the
+ * same kind. Once a principal has been refused, the log evicts its idle producers. That frees a
+ * sixteenth of its share, and then a tenth per producer.id.expiration.ms, because followers keep
+ * the evicted producers until they expire.
+ *
+ * The process can use more than the budget:
+ * - Requests that exceed their share are admitted one at a time, so allow for
+ *   socket.request.max.bytes.
+ * - Handling a request briefly takes up to several hundred bytes for each of its entries.
+ * - One large response may exceed the share while no other client lacks memory. Other nodes'
+ *   backlogs are exempt.
+ * - A principal always gets 16 MiB for its backlog and 4 MiB for connections.
+ * - A paused connection may hold 32 KiB of unread input, and a busy TLS connection one record of
+ *   output. Up to 16 connections hold 129 KiB more.
+ * - Partitions, metadata and caches are not counted. Freed memory returns to the system after a
+ *   quiet minute. */
 #include "broker/memory/account.h"
 
 #include "broker/env/audit.h"

@@ -324,7 +324,7 @@ static struct log_fixture *open_log_for_eviction(struct memory_limits limits)
     return fx;
 }
 
-/* The expected values are those of broker/memory/README.md. */
+/* The expected values are those of broker/memory/account.c. */
 static void test_idle_producers_are_evicted(void **state)
 {
     (void)state;
