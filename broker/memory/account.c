@@ -1,4 +1,6 @@
-/* A group's members and offsets are charged to the last principal that enlarged them, and a
+/* The accounts of clients' memory.
+ *
+ * A group's members and offsets are charged to the last principal that enlarged them, and a
  * transactional id to the principal that created it. The coordinators' records name that
  * principal in a header, so a restart or a failover does not empty its share. Loaded or
  * replicated producer state, and records of anonymous clients or of Kafka, count only towards

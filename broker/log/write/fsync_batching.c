@@ -1,5 +1,8 @@
 /* Runs the disk work of many logs as one job (a "round"), so that they can share one syncfs call.
- * If the job fails, the log directory is marked as full or offline. */
+ * If the job fails, the log directory is marked as full or offline.
+ *
+ * Known limit: Linux before 5.17, or 5.15 with the backport, does not report a failed commit of
+ * the file system's journal from syncfs. */
 #include "broker/log/write/fsync_batching.h"
 
 #include "broker/log/log_internal.h"
