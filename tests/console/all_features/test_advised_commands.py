@@ -172,6 +172,8 @@ def test_messages():
 def test_scripts_and_documents():
     paths = {
         ROOT / 'README.md',
+        ROOT / '.github/EXTENDING.md',
+        ROOT / 'tests/mutants/what-destroys-data.md',
         *list_files('*.md'),
         *(path for path in (ROOT / 'conf').rglob('*') if path.is_file() and path.suffix != '.c'),
     }
