@@ -250,7 +250,8 @@ static void add_sample(struct commit_history *h, const struct step *s)
 }
 
 /* A consumer is not to blame for the time before it was assigned the partition, or for an outage.
- * An outage does not explain a stall that began before it. */
+ * An outage does not explain a stall that began before it. The wait also begins again when the
+ * group's coordinator moves, because a consumer may miss a commit then. */
 static void excuse_wait(struct commit_history *h, const struct step *s)
 {
     int64_t until_ms = h->has_stalled ? 0 : s->group->outage_ms;
@@ -407,7 +408,8 @@ static bool refetches_record(const struct model_offset *o)
 /* A consumer that fails on offset 798 and restarts every 14 seconds is never a member for long
  * enough to be stalled, and commits its other partitions like a periodic job. The difference is
  * that a job reads the records that were waiting when it started. Returns true if successive
- * members have left this partition's next record unread, and another can be expected. */
+ * members have left this partition's next record unread, and another can be expected. That takes
+ * two members and a wait of 75 s, or three members and 35 s. */
 static bool outlasts_restarts(const struct model_group *g, const struct model_offset *o)
 {
     if (o->history == NULL || (!is_sampled(o) && !refetches_record(o))) {

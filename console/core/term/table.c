@@ -4,6 +4,8 @@
 #include "console/core/term/column_layout.h"
 #include "console/core/term/filter.h"
 
+/* The cursor follows its row when the order changes. If the user has never moved it and its row
+ * leaves the first page, it returns to the top, and no key acts on the new row for REACTION_MS. */
 enum { WHEEL_ROWS = 3, REACTION_MS = 700 };
 
 void table_init(struct table *t, const struct column *columns, int column_count)
