@@ -2,7 +2,9 @@
 
 #include "common/base/hash.h"
 
-/* Budgets are counted in these parts. A source may always use one part of its class's budget. */
+/* Budgets are counted in these parts. A source may always use one part of its class's budget.
+ * Unless the node has little memory, a part is 256 KiB, so that partitions get 1.75 MiB, changes
+ * 1 MiB, the log 512 KiB, and logins, denials, reads and writes 4 MiB. */
 enum { PARTS = 16 };
 
 static const size_t class_parts[HISTORY_CLASSES] = {

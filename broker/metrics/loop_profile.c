@@ -289,7 +289,9 @@ static void add_client_share(const struct division *d, const struct client_group
     }
 }
 
-/* Names a user's light ids, or else adds them to those of the other light users. */
+/* Names a user's light ids, or else adds them to those of the other light users. A client's share
+ * is that of one user, client id and API, on all hosts. An id is light if it has less than 10 % of
+ * the busy time, and a user if its light ids together have less than 5 %. */
 static void add_light_ids(const struct division *d, const struct client_group *light_ids,
                           struct client_group *light_users)
 {

@@ -31,6 +31,8 @@ enum {
 
 enum pool_id { POOL_PRINCIPALS, POOL_FAILED_LOGINS, POOL_RECOVERY_LOGINS, POOLS };
 
+/* A period has lines for at most 32 different recovery logins, 32 different failed logins of an
+ * address, or 256 different denials of a principal. Only memory limits the other kinds. */
 static const struct rule {
     const char *noun;
     enum logger_level enabled_from;

@@ -44,6 +44,10 @@ class StaticQuorum(unittest.TestCase):
     def wait_for_endpoints(self):
         """A static quorum takes its endpoints from the settings."""
 
+    def adapt_to_quorum(self, settings):
+        """The guide gives the value for fixed voters in its text."""
+        return re.sub('controller.quorum.bootstrap.servers.*', 'controller.quorum.voters = ' + re.search('`(1@.*?)`', GUIDE)[1], settings)
+
     def localize(self, text, node_id=1):
         text = re.sub(r'//(host1)?:', '//host%d:' % node_id, text)
         text = re.sub(r'host(\d):(\d+)', lambda found: self.addresses[int(found[1])][int(found[2]) - 9092], text)
@@ -79,7 +83,7 @@ class StaticQuorum(unittest.TestCase):
         transactions.start()
         self.roll(open_listeners, old_client)
         self.wait_for_endpoints()
-        self.roll(move_nodes, old_client)
+        self.roll(self.adapt_to_quorum(move_nodes), old_client)
         transactions.stop_and_verify()
 
         for line in blocks('sh')[-1].splitlines():
@@ -128,5 +132,5 @@ class DynamicQuorum(StaticQuorum):
                 return conn.request(55, 2, describe_quorum).data.count(b'QUORUM') == 3
         self.cluster.until('every voter has a QUORUM endpoint', every_voter_has_endpoint)
 
-    def localize(self, text, node_id=1):
-        return super().localize(with_bootstrap_servers(text), node_id)
+    def adapt_to_quorum(self, settings):
+        return settings

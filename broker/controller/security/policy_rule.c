@@ -177,7 +177,9 @@ bool policy_rule_needs_factors(const struct policy_rule *rule)
     return rule->subject == POLICY_FACTOR || strcmp(rule->name, "min.insync.replicas") == 0;
 }
 
-/* Returns the value to which a broker lowers the config, or infinity. */
+/* Returns the value to which a broker lowers the config, or infinity. The cluster's setting caps
+ * deleted.topic.retention.ms, segment.ms caps segment.jitter.ms, max.compaction.lag.ms caps the
+ * segment.ms of a compacted topic, and the replication factor caps min.insync.replicas. */
 static long double read_cap(const struct policy_rule *rule, const struct image *image,
                             const struct policy_topic *topic, struct arena *arena)
 {
