@@ -1,4 +1,4 @@
-"""Follows common/docs/operations.md and the runbooks on nodes that are configured by hand, with the commands of those pages."""
+"""Follows setup-by-hand.md, operations.md, upgrading.md and the runbooks on nodes that are configured by hand, with those pages' commands."""
 import os
 import re
 import shutil
@@ -16,7 +16,8 @@ from tests.support.programs import BARNABAS, BARNABASD
 from tests.support.transactional_load import TransactionalLoad
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs('kcat')]
-PAGE, CREATE, RECOVER, REPLACE = 'operations.md', 'A three-node cluster', 'Lost quorum', 'Missing disk'
+PAGE, CREATE, RECOVER, REPLACE = 'setup-by-hand.md', 'A three-node cluster', 'Lost quorum', 'Missing disk'
+OTHER_PAGES = {RECOVER: 'runbooks.md', REPLACE: 'runbooks.md', 'Removing a broker': 'operations.md', 'Rolling upgrade': 'upgrading.md'}
 METADATA = '__cluster_metadata-0'
 SHORT_TIMEOUTS = {'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '300', 'controller.quorum.fetch.timeout.ms': '1000'}
 
@@ -54,7 +55,7 @@ class Guide(unittest.TestCase):
     def step(self, heading, number, node, changes=(), status=0, start=True):
         """Runs a step on a node, and returns the output."""
         output = ''
-        for program, *args in guide_steps.commands('runbooks.md' if heading in (RECOVER, REPLACE) else PAGE, heading, number, {
+        for program, *args in guide_steps.commands(OTHER_PAGES.get(heading, PAGE), heading, number, {
                 **dict(changes), 'ssh host1 ': '', ' -c prod': '', '/var/tmp': self.cluster.root, '/etc/barnabas': node.root, '$CLUSTER_ID': self.cluster_id}):
             if program == 'install':
                 os.makedirs(node.data)
@@ -100,7 +101,7 @@ class Guide(unittest.TestCase):
                 restarted.append((node.node_id, node.stop()))
                 node.start(wait=False)
         threading.Thread(target=serve, daemon=True).start()
-        self.step('Restarts and upgrades', 3, self.nodes[0], {'ssh {host} systemctl restart barnabasd': 'echo {id} >%s' % pipe})
+        self.step('Rolling upgrade', 4, self.nodes[0], {'ssh {host} systemctl restart barnabasd': 'echo {id} >%s' % pipe})
         self.assertEqual(sorted(restarted), [(1, 0), (2, 0), (3, 0)])
 
     def start_transactions(self):
@@ -156,7 +157,7 @@ class Guide(unittest.TestCase):
             self.cluster.command('partition', 'reassign', partition, '2', '--dir', disk)
         self.expect_health()
 
-        commands = re.search(r'(?s)```sh\n(.*?)```', guide_steps.section('disks.md', 'Moving replicas'))[1]
+        commands = re.search(r'(?s)```sh\n(.*?)```', guide_steps.section('operations.md', 'Emptying a disk'))[1]
         for line in commands.replace('/disk2/kafka', disk).splitlines():
             self.cluster.command(*line.split('#')[0].split()[1:])
         second.more_dirs = []
@@ -185,7 +186,7 @@ class Guide(unittest.TestCase):
         self.stop_together([second])
         metadata = Path(second.root, 'metadata')
         metadata.mkdir()
-        names = re.search(r'(?s)copy its (.*?) to a new directory', guide_steps.section('disks.md', 'Moving replicas'))[1]
+        names = re.search(r'(?s)copy its (.*?) to a new directory', guide_steps.section('operations.md', 'Emptying a disk'))[1]
         subprocess.run('cp -a %s %s' % (' '.join(re.findall('`(.*?)`', names)), metadata), shell=True, cwd=second.data, check=True)
         self.assertLessEqual({'.barnabas-clock', '.barnabas-history'}, set(os.listdir(metadata)))
         shutil.rmtree(second.data)
@@ -263,7 +264,7 @@ class Guide(unittest.TestCase):
         self.step(REPLACE, 3, second)
         self.wait_for_voters()
         self.expect_health()
-        self.step('Restarts and upgrades', 2, first)
+        self.step('Rolling upgrade', 3, first)
         self.restart_all()
         self.expect_health()
         load.wait_more()

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Runs inside the container that systemd_container.sh boots. It installs the packages, and checks what installing.md
+# Runs inside the container that systemd_container.sh boots. It installs the packages, and checks what service.md
 # says about them. Prints "inside: passed" on success.
 set -u
 export HOME=/root
@@ -23,7 +23,7 @@ run() { "$@" >/run/command.log 2>&1 || fail "$*: $(cat /run/command.log)"; }
 override() { install -D -m 644 /dev/stdin "/etc/systemd/system/$1.service.d/override.conf" && systemctl daemon-reload; }
 
 # Prints the code block of the installed guide that contains $1.
-guide_block() { awk -v RS='```[a-z]*\n' -v text="$1" 'NR % 2 == 0 && index($0, text)' /usr/share/doc/barnabasd/installing.md; }
+guide_block() { awk -v RS='```[a-z]*\n' -v text="$1" 'FNR % 2 == 0 && index($0, text)' /usr/share/doc/barnabasd/{service,migration}.md; }
 
 all_active() {
     local node
