@@ -9,7 +9,7 @@
 
 #include "common/base/prelude.h"
 
-/* Each kind has a size limit, which common/docs/limits.md states. */
+/* Each kind has a size limit, which common/docs/scripting.md states. */
 enum text_file_kind {
     TEXT_FILE_SETTINGS, /* INI, properties and JAAS files */
     TEXT_FILE_SECRET,   /* a password, a token, credentials or a JSON Web Key Set */

@@ -11,12 +11,13 @@ from checks_markdown import MANUAL, anchors, headings
 from source_tree import Finding, line_of
 
 INSTALL_RULES = 'conf/CMakeLists.txt'
-# These tests create pages of their own.
-WITH_OWN_PAGES = {'tests/lint/self_test.py', 'tests/mutants/test_runner.py', 'tests/test_run_script.py'}
+# These files name pages that tests create, or that are not ours.
+UNCHECKED = {'tests/lint/exceptions.txt', 'tests/lint/self_test.py', 'tests/mutants/test_runner.py', 'tests/test_run_script.py'}
 
 # Between two parts of a string literal, and between two lines of a comment.
 LITERAL_BREAK = re.compile(r'(?<!\\)"[ \\]*\n\s*"')
 COMMENT_BREAK = re.compile(r' *\n[ \t]*(?:\*(?!/)|#(?= ))? *')
+VARIABLE_FOLDER = re.compile(r'\$\w+/')
 QUOTED = r'\\?"(?P<heading>[^"\\]{1,80})\\?"'
 PAGE = r'(?P<page>[\w./-]*\w\.md)\b'
 NAME = re.compile(rf'(?P<link>\]\()?(?<![\w./-]){PAGE}(?:#(?P<anchor>[\w-]+))?')
@@ -47,7 +48,7 @@ def list_candidates(path, name, is_link):
 
 def find_problems(tree, path, pages):
     """Yields the name of a page, and what is wrong with a reference to it."""
-    text = join_lines(tree.text(path))
+    text = VARIABLE_FOLDER.sub('', join_lines(tree.text(path)))
     for pattern in NAME, *SECTIONS:
         for match in pattern.finditer(text):
             found = match.groupdict()
@@ -65,7 +66,7 @@ def find_problems(tree, path, pages):
 def check_page_references(tree):
     pages = {*tree.markdown_files(), *list_generated_pages(tree)}
     for path in tree.files:
-        if path in pages or path in WITH_OWN_PAGES or '.md' not in tree.text(path) or '\0' in tree.text(path):
+        if path in pages or path in UNCHECKED or '.md' not in tree.text(path) or '\0' in tree.text(path):
             continue
         for name, problem in dict.fromkeys(find_problems(tree, path, pages)):
             first = re.search(re.escape(name), tree.text(path))

@@ -1,4 +1,4 @@
-"""Checks that the words of common/docs/glossary.md keep their meanings, where a file's path shows which one is meant."""
+"""Checks that the words of "Terms" in broker/ARCHITECTURE.md keep their meanings, where a file's path shows which one is meant."""
 
 import re
 
@@ -20,7 +20,7 @@ def check_file_names(tree):
         for word, allowed in ALLOWED_PATHS.items():
             if path.startswith(("broker/", "common/", "console/")) and word in path and not re.search(allowed, path):
                 yield Finding("term", path, 1, f"the path gives '{word}' a further meaning",
-                              "use another word, or a qualifier from common/docs/glossary.md")
+                              "use another word, or a qualifier from broker/ARCHITECTURE.md#terms")
 
 
 def check_recovery_points(tree):

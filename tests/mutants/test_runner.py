@@ -53,7 +53,7 @@ def fails_from(seed):
 def root(tmp_path_factory):
     root = tmp_path_factory.mktemp('project')
     (root / 'tests/mutants').mkdir(parents=True)
-    (root / 'broker/docs').mkdir(parents=True)
+    (root / 'broker').mkdir()
     for name, text in PROJECT.items():
         (root / name).write_text(text)
     subprocess.run(['cmake', '-G', 'Ninja', '-B', 'build'], cwd=root, check=True)

@@ -388,7 +388,7 @@ static const struct health_condition table[] = {
             .summary = "{{ $labels.instance }} does not serve {{ $value }} partition(s) until it "
                 "has read the other replicas or the object store.",
             .runbook = "The leader [waits for another replica or the object store, or copies from "
-                "it](repair.md#offline-partitions), and its log says which. Bring that back. "
+                "it](repair.md#stalled-leader-recovery), and its log says which. Bring that back. "
                 "If it is gone for good, set the topic's `unclean.leader.election.enable=true` "
                 "until the partition is back, which accepts the loss of its records."}},
     [MODEL_REASON_DIR_FAILED] = {

@@ -1,6 +1,6 @@
 """The console's verdicts depend neither on its first bootstrap broker nor on what only the console cannot reach.
 
-Source: common/docs/guide.md, "Old metadata and unreachable nodes", and KIP-919 for the addresses of controllers.
+Source: common/docs/console.md, "Brokers", and KIP-919 for the addresses of controllers.
 """
 import json
 import os

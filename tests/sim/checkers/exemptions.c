@@ -43,7 +43,7 @@ void exemptions_print_table(void)
         printf("%-26s %10" PRIu64 " %s  %s", rows[i].name, counts[i],
                rows[i].effect == EXCUSED ? "excused" : "skipped", rows[i].reason);
         if (rows[i].guide != NULL) {
-            printf(" LIMIT: broker/docs/%s", rows[i].guide);
+            printf(" LIMIT: %s", rows[i].guide);
         }
         putchar('\n');
     }

@@ -375,7 +375,7 @@ struct field_table group_fields = STORED_TABLE(
         JSON("offsets", LIST,
         "One element per partition that has a committed offset or an assigned member")},
     {AT(obstacle), JSON("not_ready", OBJECT,
-        "Why the members [get no work](groups.md#streams-groups), or `null`")},
+        "Why the members [get no work](groups.md#a-group-that-is-not-ready), or `null`")},
     {AT(activity), JSON("activity", OBJECT, "Its recent rebalances and refused writes, or `null`")},
     {AT(subscriptions),
         .get = get_subscribed_topics,

@@ -139,7 +139,7 @@ static void test_health(void **state)
          MODEL_HEALTH_CRITICAL,
          "orders-0 lacks committed records: broker 1 keeps offsets 100-199 and does not replicate; "
          "3 more",
-         "its leader lacks\" in repair.md"},
+         "\"A follower has records that its leader lacks\" in repair.md"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct model_cause causes[MODEL_MAX_CAUSES];
