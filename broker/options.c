@@ -63,8 +63,7 @@ static const struct option_row server_options[] = {
     {"--verbose", NULL, STORE(verbose), .help = "log DEBUG messages"},
     {"--version", NULL, STORE(version), .help = "print the version and exit"},
     {"--help", "PAGE", OPT_HELP, .letter = 'h',
-     .help = "print this help and exit; --help=settings, --help=metrics and --help=man print the "
-             "settings, the metrics and the manual page"},
+     .help = "print this help and exit; PAGE is settings, metrics or man (the manual page)"},
     {0},
 };
 

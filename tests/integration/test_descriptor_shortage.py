@@ -1,4 +1,4 @@
-"""A node without a free file descriptor waits for one, and loses neither a disk nor a record (common/docs/repair.md)."""
+"""A node without a free file descriptor waits for one, and loses neither a disk nor a record (repair.md)."""
 
 import resource
 

@@ -1,7 +1,7 @@
 """Checks that the pages and headings exist which messages, alerts, units, comments and tests name.
 
-A name is looked up beside the file, in the folders above it, and in the manual. A link in Markdown's syntax is part of a
-generated page, and so must lead to the manual.
+A name is looked up beside the file, in the folders above it, and in the manual. A link in Markdown's syntax is part of
+a generated page, and so must lead to the manual.
 """
 
 import os
@@ -12,7 +12,12 @@ from source_tree import Finding, line_of
 
 INSTALL_RULES = 'conf/CMakeLists.txt'
 # These files name pages that tests create, or that are not ours.
-UNCHECKED = {'tests/lint/exceptions.txt', 'tests/lint/self_test.py', 'tests/mutants/test_runner.py', 'tests/test_run_script.py'}
+UNCHECKED = {
+    'tests/lint/exceptions.txt',
+    'tests/lint/self_test.py',
+    'tests/mutants/test_runner.py',
+    'tests/test_run_script.py',
+}
 
 # Between two parts of a string literal, and between two lines of a comment.
 LITERAL_BREAK = re.compile(r'(?<!\\)"[ \\]*\n\s*"')
