@@ -49,7 +49,8 @@ static void note_response(struct quorum *quorum, struct quorum_peer *peer)
     /* The wait for an absent voter counts only from when a majority is running, and begins again
      * whenever another voter appears. If this node started a minute before the others, that minute
      * would otherwise use up a recovering partition leader's wait for them
-     * (quorum_absent_since_ms). */
+     * (quorum_absent_since_ms). That leader deducts the time for which the quorum has waited, so
+     * that a dead node is not awaited twice. */
     bool restarts_wait =
         quorum->candidate.awaits_offline_voters &&
         ((peer->is_voter && peer->last_response_ms < 0) || !reaches_majority(quorum));

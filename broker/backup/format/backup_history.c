@@ -13,7 +13,12 @@
  *   deletion, if the default was lowered in the controller's file. A policy can require a
  *   target.
  * - One request lowers the default backup history for at most 10,000 backed-up topics. The
- *   previous value applies only under a controller and leaders that run Barnabas. */
+ *   previous value applies only under a controller and leaders that run Barnabas.
+ *
+ * Size: besides the live log, the store has the segments that left the log within the history,
+ * and within a further eighth of it (at least 16 points). A compacted topic has at most 30
+ * versions of its log, for a week of history and a compaction every 150 s. Halving that interval
+ * adds two versions, and so does each retention period in the history. */
 #include "broker/backup/format/backup_history.h"
 
 #include "broker/backup/format/backup_objects.h"

@@ -9,7 +9,9 @@
  * All replicas of such a broker count as hung, since it cannot learn of leader changes. The
  * response tells it which partitions it still leads, and it is fenced once it is in no ISR.
  *
- * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain. */
+ * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain.
+ *
+ * Known limit: under an Apache Kafka controller, one hung disk can fence its whole broker. */
 #include "broker/controller/brokers/broker_failover.h"
 #include "broker/metadata/partitions_by_broker.h"
 #include "common/wire/messages/broker_heartbeat.h"

@@ -1,6 +1,10 @@
 /* The loop of self-healing. A step observes the cluster, and appends its decisions as one batch.
  * Its cost depends on the numbers of brokers, goals and running moves, but not on that of
- * partitions. */
+ * partitions.
+ *
+ * Every second, a step observes the brokers and decides what each goal may do (brokers.c,
+ * goals.c). It then cancels the moves that no longer help, and checks and starts the planned
+ * ones (moves.c). If something has changed, a worker plans again (plan.c). */
 #include "broker/controller/healing/healing.h"
 
 #include "broker/controller/healing/healing_internal.h"

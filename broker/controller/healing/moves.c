@@ -15,7 +15,11 @@
  * - The destination fails or fills, or a lost replica returns. The move is cancelled.
  * - An operator cancels or redirects the move. A row keeps it from being planned again.
  * - The controller fails. A move's row is in the batch that starts it, so the next one takes over.
- */
+ *
+ * No move starts for a partition without a leader, to rebuild a working replica, or towards a
+ * broker that is drained, in maintenance, short of space or at its limit of moves. Nor does one
+ * start if its copy needs __remote_log_metadata, and the partition's leader has been unable to
+ * read that topic for five seconds. */
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/controller/topics/capacity.h"
 #include "broker/controller/topics/default_replication.h"

@@ -12,6 +12,9 @@ static void task_release(void *self)
     }
 }
 
+/* Known limit: after a crash, the broker learns of an earlier write error from the file
+ * .barnabas-write-failed or from a syncfs, which reports each error once. If both miss it, the
+ * broker treats cached pages as durable. Remount the file system or reboot after a disk error. */
 void dir_mark_write_failure(struct env_fs *fs, const char *dir_path)
 {
     AUTO_FREE char *path = path_join(dir_path, DIR_WRITE_FAILED_FILE);

@@ -1,4 +1,8 @@
-/* Opens and frees a log. */
+/* Opens and frees a log.
+ *
+ * After a crash, internal topics, recently written logs and logs that clients ask for are opened
+ * first. A request for a log that is still loading gets NOT_LEADER_OR_FOLLOWER, which clients
+ * retry. */
 #include "broker/env/trusted_clock.h"
 #include "broker/log/cleaner/manager.h"
 #include "broker/log/cleaner/removal_internal.h"

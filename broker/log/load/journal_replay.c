@@ -10,7 +10,10 @@
  * they continue the same topic's log exactly. Files can also be restored one by one, so an entry is
  * skipped if it is below the recovery point, or would overwrite other intact batches. A damaged
  * commit or a cut segment leaves a hole, which recovery lists as damage, because the entries after
- * it become commit points. A journal that was not replayed completely is set aside. */
+ * it become commit points. A journal that was not replayed completely is set aside.
+ *
+ * Known limit: after a power loss, damage of more than one bit looks like a torn write if it is
+ * in the journal's last commit. */
 #include "broker/log/load/journal_replay.h"
 
 #include "broker/log/dir/durability_file.h"

@@ -8,7 +8,10 @@
  * segment checkpoint.
  *
  * Failure modes: invalid bytes are recorded, and the survey passes them unless the log ends there.
- */
+ *
+ * If Kafka ran last, the survey also reads the segments that have a .txnindex, and the batch
+ * headers around the start of each leader epoch. After a broker without gap indexes, the load
+ * also reads the active segment of each compacted log, and up to 8 MiB of its other segments. */
 #include "broker/log/load/judge.h"
 #include "broker/log/load/survey_indexes.h"
 

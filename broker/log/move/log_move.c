@@ -8,7 +8,10 @@
  * Failure modes: segments that are truncated or deleted meanwhile are removed from the copy. The
  * copy waits for the repair of a damaged batch. If the destination fails or runs out of space, or
  * no replica has that batch, the copy is deleted and the log stays in the source. A log directory
- * in which a rename has an unknown outcome goes offline. */
+ * in which a rename has an unknown outcome goes offline.
+ *
+ * Known limit: if the broker crashes at the end of a move, damage of more than one bit looks
+ * like a torn write in the records above the high watermark. */
 #include "broker/log/move/log_move.h"
 
 #include "broker/log/dir/dir_account.h"

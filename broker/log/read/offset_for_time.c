@@ -8,7 +8,8 @@
  * searched afterwards. Data at or above limit_offset is never read, as it may be partly written.
  *
  * A search that passes a damaged range waits for its repair. It fails while the range's source is
- * unavailable, and ignores the range if no copy of it exists. */
+ * unavailable, and ignores the range if no copy of it exists. A read error also fails the search,
+ * because a wrong answer would make a consumer skip records. */
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/cleaner/removal_internal.h"
 #include "broker/log/repair/derived_files.h"

@@ -248,7 +248,7 @@ static void a_topic_without_a_target_adds_no_points(void **state UNUSED)
     assert_false(keeps(0, 10));
 }
 
-/* The bound is that of broker/backup/README.md, for a compaction after every upload. */
+/* The bound is that of backup_history.c, for a compaction after every upload. */
 static void compacted_copies_are_thinned_out(void **state UNUSED)
 {
     int64_t uncompacted = WRITE(0, 10);
