@@ -16,6 +16,8 @@ Barnabas's resident set during a first load.
 and the CPU time of an offset commit, an OffsetFetch and a stable one, on three nodes with default settings, for 1 and for 16 clients.
 
 The brokers take turns, and the figures are medians. BARNABASD selects the binary. Use an idle machine.
+
+The targets are a third of Kafka's CPU time, and 200 bytes per loaded offset.
 """
 import concurrent.futures
 import itertools

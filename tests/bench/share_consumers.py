@@ -8,6 +8,8 @@ They send no heartbeats. There are rows for two record sizes, without fsync and 
 
 The brokers take turns, and the figures are medians. Kafka's JIT compiler threads are not counted.
 BARNABASD selects the binary. Use an idle machine.
+
+The target is a third of Kafka's CPU time.
 """
 import itertools
 import select

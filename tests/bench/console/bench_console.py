@@ -5,6 +5,9 @@
 Reports startup time, key-to-redraw latency with fast and slow brokers, terminal output per refresh, memory, CPU
 and request rate. The mock runs in a separate process, so its CPU time is excluded. The last step measures the
 CPU load that the console's polling puts on a real barnabasd.
+
+The targets are the first screen in 200 ms, a key in 50 ms, 64 MB, 2,000 bytes per idle refresh, and on each broker
+20 requests/s and 1 % of a core.
 """
 import fcntl
 import json

@@ -4,6 +4,8 @@ Usage: python3 -m tests.bench.console.search_topic [BUILD_DIR [MEGABYTES [PAIRS]
 
 The topic has six partitions of uncompressed 500-byte JSON records, and one record has the key. kcat runs both with its
 defaults and tuned: printing only keys, without the pauses of its fetch queue. BARNABASD overrides the broker binary.
+
+The target is half the time of kcat and grep.
 """
 import os
 import statistics

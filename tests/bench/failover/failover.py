@@ -14,6 +14,9 @@ The brokers use default settings and min.insync.replicas=2. A producer sends 500
 three partitions with three replicas each. The clients are `builtin` (producer.c), `no-951` (the same without KIP-951
 leader hints) and `librdkafka`, whose version 2.0 lacks KIP-951 and backs off for up to ten seconds before reconnecting.
 "elected" is the time until another broker's Metadata response shows the new leader.
+
+The targets are 1 s after a leader's crash, or 3 s after the active controller's; 1 s to elect 1,000 leaders; 200 ms of
+added latency in a restart, or 500 ms without KIP-951; and 60 s to rejoin from 1 GB behind.
 """
 import os
 import shutil
