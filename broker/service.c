@@ -12,6 +12,7 @@ enum { COLD_START_MS = 10000 };
 /* After each step of progress, the next one may take two minutes. */
 #define EXTEND_TIMEOUT "EXTEND_TIMEOUT_USEC=120000000\n"
 
+/* The wait for READY=1 also delays `systemctl reload`, and the units that start after this one. */
 enum service_state {
     SERVICE_STARTING,
     SERVICE_CATCHING_UP, /* The node serves clients, but READY=1 waits for its replicas. */

@@ -28,6 +28,7 @@ cd "$(dirname "$0")/.." || exit 1
 BROKERS='1 2 3'
 SPARE=4 # A broker that is no voter, and starts only on request.
 SLOW_FOLLOWER=3
+# The demo measures the traffic before it opens the console. A key skips that wait.
 SAMPLE_S=16 # The console needs this long to judge a slow consumer.
 PROGRAM=build/dev/broker/barnabasd
 WORK=

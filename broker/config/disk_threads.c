@@ -27,6 +27,8 @@ static int limit_threads(int64_t wanted, int64_t limit)
     return (int)MAX(MIN(wanted, limit), 1);
 }
 
+/* A node uses fewer threads than its settings allow if it has many log directories, little memory,
+ * or an open file limit below 12,288. */
 struct disk_threads disk_threads_plan(const struct broker_settings *bs, int cores,
                                       int segment_files_max)
 {

@@ -86,6 +86,9 @@ static const struct planned_spec {
                                  0, .setting = "socket.request.max.bytes"},
 };
 
+/* With 6 GiB and one log directory, the plan lowers no default. Below 400 MiB, the default of
+ * socket.request.max.bytes is a quarter of the memory. A log directory on tmpfs counts towards the
+ * limit of the cgroup, which the plan does not allow for. */
 struct memory_plan {
     int64_t limit_bytes;
     struct planned_range {

@@ -25,6 +25,8 @@ int64_t topic_memory_of_config(const char *value)
     return value != NULL ? 320 + 3 * (int64_t)strlen(value) : 0;
 }
 
+/* A replica takes about 3.7 KiB on its broker. Every node also needs about 1.5 KiB for each topic
+ * of the cluster, and 0.6 KiB for each partition of three replicas. */
 int64_t topic_memory_of_replica(const char *topic)
 {
     return 3712 + 5 * (int64_t)strlen(topic);

@@ -105,7 +105,8 @@ static void append_mount_unit(struct bytes *out, const char *path, size_t size)
     bytes_printf(out, ".mount");
 }
 
-/* These are the directories of ProtectHome= (systemd.exec(5)). */
+/* These are the directories of ProtectHome= (systemd.exec(5)). The service sees them only if
+ * broker.ini named a path there at the last setup. */
 static bool mentions_home(const char *text)
 {
     static const char *const homes[] = {"/home", "/root", "/run/user"};

@@ -62,6 +62,9 @@ static const char *file_name(const char *path)
     return slash != NULL ? slash + 1 : path;
 }
 
+/* Without symbols or libbacktrace, as on RHEL and macOS, a frame is only an offset, such as
+ * barnabasd+0x5d1f3. With the symbols of the same build, `addr2line -fipe /usr/bin/barnabasd
+ * 0x5d1f3` resolves it. */
 static int print_frame(uintptr_t pc, const char *file, int line, const char *function)
 {
     Dl_info object = {.dli_fname = "?"};

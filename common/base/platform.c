@@ -7,6 +7,9 @@
 
 #include "common/base/prelude.h"
 
+/* macOS has no memory files, so the screen's buffer and the schemas for protoc can reach its disk.
+ * The output of credential_process and the unmasked parts of a bundle cannot, because they pass
+ * through pipes. */
 int platform_anonymous_file(void)
 {
 #ifdef MFD_CLOEXEC

@@ -38,6 +38,7 @@ static const char *get_proxy_option(struct arena *arena, const char *prefix, con
                              arena_printf(arena, "%s%s", prefix, suffix));
 }
 
+/* Unless http.nonProxyHosts is set and empty, loopback addresses are reached directly too. */
 static bool is_non_proxy_host(struct arena *arena, const char *url, bool adds_loopback)
 {
     char *patterns = jvm_find_definition(arena, jvm_options(arena), "http.nonProxyHosts");
@@ -74,7 +75,9 @@ static const char *get_proxy_login(struct arena *arena, const char *prefix)
     return login;
 }
 
-/* Returns the proxy's URL, "" for a direct connection, or NULL if no option applies. */
+/* Returns the proxy's URL, "" for a direct connection, or NULL if no option applies. S3 and STS
+ * prefer http.proxyHost even for HTTPS, as the AWS SDK does. Kafka's protocol never uses a proxy of
+ * these options. */
 static const char *find_jvm_proxy(struct arena *arena, const char *url, bool is_aws)
 {
     bool follows_sdk = is_aws && get_proxy_option(arena, "http.proxy", "Host") != NULL;

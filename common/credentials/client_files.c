@@ -59,6 +59,8 @@ const char *client_files_format_java(const struct client_login *login, struct ar
     return arena_strdup(arena, (const char *)out.data);
 }
 
+/* `kcat -F` drops the spaces at both ends of a name or a password, and cannot read one of about 500
+ * bytes or more. Such a value must be passed with -X. */
 const char *client_files_format_librdkafka(const struct client_login *login, struct arena *arena)
 {
     LOCAL_BYTES(out);

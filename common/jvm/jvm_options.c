@@ -86,6 +86,7 @@ char *jvm_find_definition(struct arena *arena, const char *options, const char *
 {
     const char *prefix = arena_printf(arena, "-D%s=", name);
     const char *value = NULL;
+    /* The options are split at white space, so a value cannot contain spaces. */
     for (const char *at = options; *at != '\0'; at += strcspn(at, SPACES)) {
         at += strspn(at, SPACES);
         value = starts_with(at, prefix) ? at + strlen(prefix) : value;

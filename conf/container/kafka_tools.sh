@@ -7,6 +7,8 @@
 set -u -o pipefail
 export LC_ALL=C
 
+# Unlike this release's tools, the stand-ins print no warnings about deprecated options and metric names, and no lines for unsupported
+# APIs.
 KAFKA_RELEASE=4.4.0
 
 # For each tool, the command of the console that does the same. A tool without a function of its name only says so.
@@ -284,6 +286,8 @@ describe_partitions() {
             brokers("replicas.eligible"), is_offline ? "N/A" : "" }' <<<"$partitions"
 }
 
+# Unlike Kafka's tool, this sorts topics and settings by name, lists the ISR in the order of the replicas, and includes the settings
+# that only Barnabas has.
 topics_describe() {
     local name summaries partitions output
     ! has if-exists || require topic
@@ -416,6 +420,8 @@ read_format_properties() {
     done < <(! has "$1" || printf '%s\n' "${option[$1]}")
 }
 
+# Like Kafka's tool, this waits a minute for the broker, and lets it create a missing topic. Unlike that tool, it needs the topic even
+# if the input is empty, drops a leading byte order mark, and ends a line at a carriage return only before a line feed.
 kafka-console-producer() {
     local arguments=(--auto-create --input-format lines --partitioner murmur2)
     # The console always waits for all replicas, so --sync changes nothing.

@@ -514,6 +514,7 @@ put_bitnami_stores() {
 }
 
 # Unlike Kafka, Bitnami's image requires client certificates by default.
+# A SASL_SSL listener checks them only with KAFKA_TLS_LISTENERNAME_CLIENT_AUTH.
 translate_bitnami_tls() {
     local listeners listener name role
     listeners=$(listeners_with '*SSL')

@@ -1,5 +1,6 @@
 # The idle topics and groups of conf/demo.sh. A cluster that has run for years has hundreds.
 
+# These are 245 of the demo's 250 topics, and 27 of its 33 groups.
 IDLE_TOPICS=({prod.eu,prod.us,prod.apac,staging.eu,test.eu}.{\
 checkout.{cart-updated,cart-expired,coupon-used,order-amended,order-cancelled,gift-wrapped,address-checked},\
 payments.{card-declined,refund-issued,payout-sent,fraud-scored,dispute-opened,mandate-signed,rate-fixed},\

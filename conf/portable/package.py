@@ -18,6 +18,8 @@ import sbom
 from sbom import find_package, run
 
 HERE = Path(__file__).resolve().parent
+# The tree uses the host's name service, CA certificates and krb5.conf, but has no Kerberos plug-ins for PKINIT or KDC proxies. In a
+# chroot without /dev and /proc, the programs start, but `barnabasd setup` and --jq fail.
 PROGRAMS = ('barnabasd', 'barnabas')
 CYCLONEDX_FILE = 'share/barnabas/barnabas.cdx.json'
 # The host's name service modules may need these parts of glibc, which must be of the same release as libc.so.6.

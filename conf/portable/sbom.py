@@ -17,6 +17,9 @@ from collections import namedtuple
 from pathlib import Path
 from urllib.parse import quote
 
+# Syft 1.44 finds every package in the unpacked tarball and in the image. In the .tar.gz file it finds them without the distribution,
+# and in the .rpm file it finds only barnabas, although `rpm -qp --provides` lists the rest as bundled(NAME). In a whole host, the
+# packages count as those of the host's distribution.
 Package = namedtuple('Package', 'name version architecture source source_version')
 PACKAGE_LISTS_MAX_AGE_DAYS = 7
 

@@ -90,6 +90,10 @@ bool fetch_progress_is_paused(const struct fetch_progress *progress)
     return progress->state == PROGRESS_WAITING || progress->state == PROGRESS_REJECTED;
 }
 
+/* A partition's own bytes count twice, so it gets at most half of the window. With the default of
+ * 10 MiB and a round trip of 30 ms, a connection carries 350 MB/s, and one partition 175 MB/s. If
+ * either broker runs Apache Kafka, or the replica is throttled, a partition copies at most
+ * replica.fetch.max.bytes per round trip. */
 int64_t fetch_progress_room_bytes(const struct fetch_progress *progress,
                                   const struct fetch_window *window)
 {

@@ -102,6 +102,8 @@ static bool old_incarnation_is_live(struct controller *controller,
             !replaces_same_process(request, existing));
 }
 
+/* An obsolete broker that starts exits with UNSUPPORTED_VERSION. One that is running when a new
+ * controller takes over is fenced, and logs "this broker was unregistered". */
 static enum kafka_error check_release(const struct image *image,
                                       const struct broker_registration_request *request,
                                       struct err_text *text)

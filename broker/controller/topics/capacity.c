@@ -60,6 +60,8 @@ static int64_t used_bytes_of(const struct controller *controller, int32_t node_i
            charge_of(controller, node_id).admitted_bytes;
 }
 
+/* Undeletes, restores and internal topics may exceed the capacity by a quarter. A node of Apache
+ * Kafka registers no capacity, and so has no limit. */
 static enum kafka_error check_node(const struct admission *self, int32_t id, int64_t capacity)
 {
     int64_t for_replicas = charge_of(self->controller, id).wanted_bytes;
@@ -94,7 +96,8 @@ static enum kafka_error check_node(const struct admission *self, int32_t id, int
 }
 
 /* A client can create and delete topics faster than a disk erases them. Kafka's admin client
- * retries after this error (KIP-599). */
+ * retries after this error (KIP-599). A controller_mutation_rate quota keeps one user from causing
+ * it. */
 static enum kafka_error check_erasures(const struct admission *self, int32_t id, int64_t capacity)
 {
     const struct session *session = session_if_heard(self->controller, id);

@@ -12,6 +12,9 @@ static long read_cluster_min_isr(const struct image *image)
     return value != NULL ? strtol(value, NULL, 10) : 0;
 }
 
+/* If the nodes' files have different values of min.insync.replicas, the highest applies. As in
+ * Kafka, a value above 1 that is in the files at the cluster's first start becomes the cluster-wide
+ * one, which only a config change alters afterwards. */
 struct replication_choices default_replication_find_choices(struct controller *controller)
 {
     const struct configured_replication *own = &controller->config.configured;
@@ -59,6 +62,9 @@ static int32_t find_allowed_factor(const struct controller *controller, const ch
     return factor;
 }
 
+/* This is the factor to which a topic grows if it got fewer replicas for lack of brokers, at its
+ * creation or in a restore. A topic that an operator has reassigned to fewer replicas does not
+ * grow. */
 int32_t default_replication_find_factor(const struct controller *controller,
                                         const struct replication_choices *choices,
                                         const char *topic)

@@ -13,6 +13,9 @@ static void add_file(struct dev_plan *plan, struct dev_files *files, const char 
     *ARENA_PUSH(&plan->arena, files->items, files->count) = (struct dev_file){name, contents};
 }
 
+/* Each run has a new CA. The nodes' certificate names 127.0.0.1 and localhost, so clients can
+ * verify the host name. In Java, the CA's file is the ssl.truststore.location, with
+ * ssl.truststore.type=PEM. */
 static enum err add_certificates(struct dev_plan *plan, struct dev_files *files,
                                  struct client_login *login, struct err_text *text)
 {

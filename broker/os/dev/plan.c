@@ -235,6 +235,8 @@ static void add(struct dev_node *node, const char *setting)
     node->settings[node->setting_count++] = setting;
 }
 
+/* No setting removes the waits of librdkafka 2.12: 100 ms before it resets an offset, and often 500
+ * ms in init_transactions(). */
 static void add_defaults(struct dev_node *node, struct arena *arena)
 {
     static const char *const group_types[] = {"consumer", "share", "streams"};
@@ -269,7 +271,9 @@ static void add_listeners(struct dev_node *node, struct dev_plan *plan, int id)
     add(node, arena_strdup(&plan->arena, (const char *)setting.data));
 }
 
-/* A hash needs no quoting, whereas ${...} in a password would be taken for a variable. */
+/* A hash needs no quoting, whereas ${...} in a password would be taken for a variable. PLAIN has a
+ * fixed list. A user that a test creates later can log in only with SCRAM, and a change of SCRAM
+ * credentials does not affect PLAIN. */
 static void add_plain_users(struct dev_node *node, struct dev_plan *plan)
 {
     LOCAL_BYTES(options);
@@ -294,6 +298,8 @@ static void add_scram_users(struct dev_node *node, struct dev_plan *plan)
     }
 }
 
+/* The protocol is SASL_PLAINTEXT with --user, SSL with --tls, and SASL_SSL with both. --set may
+ * change any other setting of this listener, such as sasl.enabled.mechanisms. */
 static void add_security(struct dev_node *node, struct dev_plan *plan)
 {
     if (plan->has_tls) {

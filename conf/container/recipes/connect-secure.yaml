@@ -2,6 +2,7 @@
 # Copy this file to the directory in which `barnabas user provision connect` has written its files.
 name: barnabas-connect
 
+# The worker keeps its state in three topics, and checks at each start that they are compacted.
 services:
   connect:
     image: apache/kafka:4.4.0

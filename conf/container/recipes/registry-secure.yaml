@@ -2,6 +2,8 @@
 # Copy this file to the directory in which `barnabas user provision registry` has written its files.
 name: barnabas-registry
 
+# Karapace keeps the schemas in the topic _schemas, reads it in a group with a random name, and elects its leader in another group. It
+# commits no offsets, so the console cannot tell the lag of its group.
 services:
   registry:
     image: ghcr.io/aiven-open/karapace:6.2.0

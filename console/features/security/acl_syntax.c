@@ -34,11 +34,16 @@ static const struct role {
     const char *name;
     unsigned operations[ACL_RESOURCE_TYPES];
 } roles[] = {
+    /* Without Read, a viewer sees neither keys nor the age of a group's unread records, and on
+     * Apache Kafka's brokers no hanging transactions. `backup list` and the metrics of `cluster
+     * bundle` need an operator too. */
     {"viewer",
      {[ACL_CLUSTER] = VIEW,
       [ACL_TOPIC] = VIEW,
       [ACL_GROUP] = VIEW,
       [ACL_TRANSACTIONAL_ID] = KAFKA_DESCRIBE}},
+    /* Kafka has one right, Alter on the cluster, both for moving replicas and for changing ACLs and
+     * passwords, so an operator can make itself a super user. */
     {"operator",
      {[ACL_CLUSTER] = VIEW | KAFKA_CREATE | 1u << ACL_ALTER | 1u << ACL_ALTER_CONFIGS,
       [ACL_TOPIC] = MANAGE | KAFKA_CREATE | 1u << ACL_ALTER,

@@ -24,6 +24,9 @@ Small records have 200 B, and consumers that follow a log use fetch sessions. Th
 the units of work per CPU second of the loops, with three network threads. With three nodes, it is what each node
 leads while it follows twice as much.
 """
+# More clients can raise a rate, because the loop then handles more requests each time that it wakes. Idle partitions cost little:
+# 50,000 take about 2 % of the loop. The guide's 6,000 transactions a second with three replicas assume about eight batches for each,
+# with the markers and the coordinator's records.
 import base64
 import os
 import random

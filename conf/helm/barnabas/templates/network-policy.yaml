@@ -6,7 +6,7 @@
 {{- $brokers := include "barnabas.labels" . | fromJson }}
 {{- $mirror := include "barnabas.mirrorLabels" . | fromJson }}
 {{- $port := .Values.cluster.port }}
-# Kubernetes always admits a pod's own node, and therefore the kubelet's probes.
+# Kubernetes always admits a pod's own node, and therefore the kubelet's probes and `kubectl port-forward`.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
