@@ -66,6 +66,8 @@ static void add_use(const struct request *request, const struct access_use *use,
     access_audit_add_use(request->api->access_audit, use, &event);
 }
 
+/* Reads are Fetch, ShareFetch and reads of set-aside data. A consumer may not appear until it gets
+ * records. */
 void request_audit_read(const struct request *request, const struct uuid *topic_id,
                         const char *topic)
 {
@@ -84,6 +86,7 @@ void request_audit_write(const struct request *request, const struct uuid *topic
     }
 }
 
+/* A follower's fetches on the inter-broker listener get one line an hour, which names no topic. */
 void request_audit_replication(const struct request *request)
 {
     struct access_use use = {.client = request->context.audit_client, .kind = HISTORY_READ_TOPIC};

@@ -21,6 +21,7 @@ enum { STARVATION_MS = 10000 };
  */
 enum { BATCH_AGE_MAX_MS = 300000 };
 
+/* Replication and controller traffic are exempt from quotas. */
 static bool is_cluster_traffic(const struct request *request)
 {
     int16_t key = request->header.api_key;
@@ -159,7 +160,10 @@ void throttling_charge(struct request *request, enum quota_kind kind, double tok
 }
 
 /* Returns true, and throttles the client, if the quota is in debt or an earlier request waits for
- * it. Without that order, one connection could take the whole quota. */
+ * it. Without that order, one connection could take the whole quota.
+ *
+ * An overdrawn request quota holds all requests back, but for at most 10 seconds, so that one slow
+ * request cannot end a consumer's session. */
 static bool waits_for(struct request *request, enum quota_kind kind, struct quota_bucket *bucket)
 {
     if (bucket == NULL) {
@@ -206,6 +210,9 @@ bool throttling_admit(struct request *request)
     return !waits;
 }
 
+/* The request quota counts the time to decode and handle requests, including every pass of a
+ * waiting Fetch, and the validation of records, patterns and assignors on workers. It does not
+ * count logins, the network, TLS or the disk. */
 void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, int64_t cpu_us)
 {
     struct api_context *api = ctx;
@@ -219,6 +226,7 @@ void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, 
     }
 }
 
+/* While the fetch quota is overdrawn, responses have no records. */
 int32_t throttling_fetch_allowance(struct request *request)
 {
     const struct quota_bucket *bucket = bucket_of(request, QUOTA_FETCH);
@@ -230,6 +238,8 @@ int32_t throttling_fetch_allowance(struct request *request)
     return bytes < INT32_MAX ? (int32_t)bytes : INT32_MAX;
 }
 
+/* Beyond the quota, topic changes fail with THROTTLING_QUOTA_EXCEEDED, which the Java client
+ * retries. Clients from before Kafka 2.7 are only delayed. */
 bool throttling_admit_mutation(struct request *request, int32_t partitions)
 {
     int16_t key = request->header.api_key;

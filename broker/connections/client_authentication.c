@@ -67,6 +67,8 @@ static void limit_frame_size(const struct conn *conn)
     }
 }
 
+/* Only the log says why a login has failed. The client learns that its credentials are invalid,
+ * although SCRAM reveals whether a user exists. */
 static void log_failure(const struct authentication *auth, const char *why)
 {
     const struct conn *conn = auth->conn;
@@ -245,6 +247,9 @@ bool authentication_is_blocked(const struct conn *conn, struct err_text *why)
     return true;
 }
 
+/* A connection is closed when its PLAIN password is removed, when a rotation drops its password or
+ * certificate, or when its user's last SCRAM credential is deleted. The nodes' own user is exempt
+ * from the last case, so that an operator can create it again. */
 bool authentication_is_revoked(const struct conn *conn, const struct jaas *plain_users,
                                struct err_text *why)
 {
@@ -267,7 +272,9 @@ bool authentication_is_revoked(const struct conn *conn, const struct jaas *plain
 }
 
 /* The controller refuses the claim as a dynamic config while a Kafka broker would ignore groups,
- * but it cannot refuse a configuration file. No ACL applies to super users, such as the nodes. */
+ * but it cannot refuse a configuration file. No ACL applies to super users, such as the nodes.
+ *
+ * Only super users can then log in with OAuth on a listener that has the claim. */
 static bool has_unenforceable_groups(const struct authentication *auth, struct err_text *why)
 {
     const struct api_context *api = auth->conn->server->api;
@@ -288,7 +295,10 @@ static bool has_unenforceable_groups(const struct authentication *auth, struct e
 }
 
 /* This covers every mechanism and listener, so that neither the password on a removed host nor a
- * SCRAM user or a token of the same name has the nodes' rights. */
+ * SCRAM user or a token of the same name has the nodes' rights.
+ *
+ * sasl.node.user is admitted only on the nodes' listeners, and only with a certificate that maps to
+ * it. For emergencies, recovery_NAME="HASH" in a PLAIN entry adds a password that needs none. */
 static bool poses_as_node(const struct authentication *auth)
 {
     const struct conn *conn = auth->conn;
@@ -540,6 +550,8 @@ bool authentication_admit(const struct conn *conn, int16_t api_key, struct err_t
     return admitted;
 }
 
+/* A session ends when its OAuth token or delegation token expires, but not when its Kerberos ticket
+ * does. */
 int64_t authentication_session_end_ms(const struct conn *conn)
 {
     const struct authentication *auth = conn->authentication;

@@ -57,6 +57,8 @@ static void restrict_capacity(struct capacity *capacity, int size, int used, con
     }
 }
 
+/* By default, connections may take about 60 % of the open file limit, and one address may have all
+ * but the last 3 % of them. */
 static struct capacity capacity_of(const struct node_listener *listener)
 {
     static const char SETTING[] = "max.connections";

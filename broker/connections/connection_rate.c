@@ -16,6 +16,8 @@ enum { MAX_DELAY_MS = 1000, RATE_DELAY_MAX_MS = 5000, RESERVE_PERIOD_S = 10 };
 
 static const char RATE_SETTING[] = "max.connection.creation.rate";
 
+/* The rates of the broker and of an address exempt controller listeners, and an inter-broker
+ * listener that clients do not share. */
 static bool limits_clients(const struct node_listener *listener)
 {
     return listener->server->serving && !listener_is_reserved_for_nodes(listener);

@@ -59,12 +59,16 @@ static enum err load_all(struct env *env, const struct broker_settings *settings
     return ERR_NONE;
 }
 
+/* Serves --check-config, which also loads the keytabs, and fails if other nodes would refuse this
+ * node's certificate or PLAIN password. */
 enum err listener_tls_check_all(struct env *env, const struct broker_settings *settings,
                                 struct err_text *text)
 {
     return load_all(env, settings, false, text);
 }
 
+/* The audit log has a line when a running node loads a changed store or revocation list, as for
+ * OAuth keys and PLAIN passwords. A change while the node is stopped leaves no line. */
 enum err listener_tls_load_all(struct socket_server *server, struct err_text *text)
 {
     /* An expired certificate is only logged, because the other listeners can still serve, and a
@@ -74,6 +78,8 @@ enum err listener_tls_load_all(struct socket_server *server, struct err_text *te
     return error;
 }
 
+/* The node keeps its previous stores if the new certificate is unreadable, has expired, changes the
+ * distinguished name, drops an alternative name, or would be rejected by other nodes. */
 void listener_tls_reload_all(struct socket_server *server)
 {
     struct channel_config listeners[TLS_LISTENERS_MAX];

@@ -15,6 +15,7 @@ char *audit_subject_find_address(char *subject)
     return nullptr;
 }
 
+/* A name that imitates an address gets a question mark, as in "User:a at?10.0.0.1". */
 void audit_subject_mask_addresses(char *principal)
 {
     for (char *at = principal; (at = audit_subject_find_address(at)) != nullptr;) {

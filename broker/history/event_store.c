@@ -164,7 +164,11 @@ int64_t event_store_replaced_count(const struct event_store *store,
     return series != NULL && series->has_earlier ? series->newest->event.count : 0;
 }
 
-/* Makes `entry`, which is in the store, the newest of its series. */
+/* Makes `entry`, which is in the store, the newest of its series.
+ *
+ * Only the first and the last of a day's equal events are kept, so a steady client adds two events
+ * a day for each topic and address. A listing begins up to an hour before --from, because an event
+ * stands for its repetitions during the next hour. */
 static void add_to_series(struct event_store *store, struct event_class *group,
                           struct event_entry *entry)
 {

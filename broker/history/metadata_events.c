@@ -172,6 +172,8 @@ static void discard_pending(struct metadata_events *self)
     }
 }
 
+/* A node that returns adds the changes that it has missed, with their original times, unless it has
+ * to load a snapshot. */
 static bool is_new(const struct metadata_events *self, const struct image *image)
 {
     const struct history_stored_state *state = &self->history->state;

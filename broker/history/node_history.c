@@ -177,11 +177,16 @@ void node_history_add(struct node_history *self, struct history_stored_event *ev
     }
 }
 
+/* A loss is an unclean election, leading without committed records, truncating committed records or
+ * those from before an unclean election, or a skipped range. Truncating uncommitted records after
+ * an ordinary failover is not a loss. */
 int64_t node_history_loss_count(const struct node_history *self)
 {
     return self != NULL ? self->state.last_loss - self->state.acknowledged_loss : 0;
 }
 
+/* A broker that cannot read its history at a start needs another acknowledgement, because the file
+ * may have had a report. Removing the file of a stopped node removes its reports. */
 void node_history_acknowledge(struct node_history *self, int64_t last_loss)
 {
     ASSERT(last_loss > self->state.acknowledged_loss && last_loss <= self->state.last_loss);
@@ -189,6 +194,8 @@ void node_history_acknowledge(struct node_history *self, int64_t last_loss)
     schedule_write(self);
 }
 
+/* Frequent events are summarized, and a search for any topic of a summary finds it. A group gets at
+ * most one event of each kind in ten minutes. */
 static void flush_summary(struct node_history *self, struct event_summary *summary)
 {
     if (summary->occurrences == 0) {
@@ -505,6 +512,9 @@ static void on_read(struct env_job *job)
     self->done(self->ctx);
 }
 
+/* The file is .barnabas-history in the metadata directory, of up to about 16 MiB. Apache Kafka
+ * ignores it. The recorded time of a crash can be 5 seconds early, or about 30 seconds after a
+ * power failure. */
 void node_history_open(struct node_history *self, const char *dir, bool has_shutdown_file,
                        void (*done)(void *ctx), void *ctx)
 {

@@ -50,6 +50,9 @@ bool remote_data_is_kept(const struct image *image, const struct uuid *id)
             stored_table_has(image, STORED_DELETED_BACKUPS, UUID_TEXT(id)));
 }
 
+/* Deleting a backed-up topic first uploads its newest records. If that failed, the topic is held
+ * for as long as its restore points are kept, unless deleted.topic.retention.ms is 0. `cluster
+ * check` warns if no complete copy of it is held. */
 int64_t remote_data_incomplete_until_ms(const struct image *image, const struct uuid *id)
 {
     LOCAL_ARENA(arena);

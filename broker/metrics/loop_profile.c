@@ -364,6 +364,8 @@ static void add_client_shares(const struct division *d, const struct loop_profil
     }
 }
 
+/* The shares are parts of the busy time in the last five seconds. Clients and topics are two views
+ * of the same time, so their shares do not add up. Shares below 5 % are omitted. */
 void loop_profile_divide(const struct loop_profile *profile, struct loop_times period,
                          int64_t background_us, struct loop_shares *out)
 {

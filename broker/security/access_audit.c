@@ -103,6 +103,8 @@ struct access_audit *access_audit_new(struct env *env, size_t max_bytes)
     return audit;
 }
 
+/* kafka-configs.sh --entity-type broker-loggers changes the level until the next reload or
+ * start. */
 void access_audit_set_level(struct access_audit *audit, enum logger_level level)
 {
     /* The history claims to be complete from now on, so the next event of each client needs a line
@@ -258,6 +260,9 @@ static size_t format_subject(const struct access_event *event, char out[KEY_MAX_
     return (size_t)size + 1;
 }
 
+/* Events are equal if they have the same principal, address and text. In an hour, one principal
+ * gets lines for about 8,000 pairs of address and topic, or fewer if the node is short of
+ * memory. */
 static bool admit_to_period(struct period *period, const struct access_event *event)
 {
     const struct rule *rule = &rules[period->kind];
@@ -299,6 +304,8 @@ bool access_audit_admit(struct access_audit *audit, const struct access_event *e
            admit_to_period(find_or_begin_period(audit, event), event);
 }
 
+/* Recovery logins, failed logins and denials are warnings. If 2 MiB of lines wait for the log's
+ * reader, further ones are dropped and counted, and only the history has them. */
 void access_audit_write(struct access_audit *audit, const struct access_event *event,
                         const char *detail)
 {

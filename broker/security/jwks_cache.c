@@ -94,6 +94,8 @@ static void start_load(struct env_timer *timer)
     env_job_submit(cache->env, cache->queue, &cache->job);
 }
 
+/* The keys are reloaded every hour by default, and when a token names an unknown key. While the
+ * provider is unreachable, the previous keys stay in use. */
 static void schedule_load(struct jwks_cache *cache)
 {
     bool early = !list_empty(&cache->awaiting_next) && cache->next_early_ms < cache->due_ms;

@@ -34,6 +34,7 @@ static const char *replay_cache_name(void)
     return name[0] != '\0' ? name : NULL;
 }
 
+/* KRB5_CONFIG, or -Djava.security.krb5.conf in KAFKA_OPTS, replaces the system's krb5.conf. */
 static bool begin_session(struct sasl_exchange *exchange, const struct sasl_context *context)
 {
     struct gssapi_state *state = exchange->state;

@@ -117,6 +117,7 @@ static void on_stall(void *ctx, const struct disk_stall *stall)
     }
 }
 
+/* The delay is one timeout, and up to 16 if the disk keeps hanging. */
 static void begin_rejoin_delay(const struct hung_disks *self, struct rejoin_delay *delay)
 {
     int64_t now_ms = env_now_ms(self->broker->env);
@@ -127,6 +128,9 @@ static void begin_rejoin_delay(const struct hung_disks *self, struct rejoin_dela
     delay->until_ms = now_ms + delay->factor * self->timeout_ms;
 }
 
+/* A node without a free descriptor closes its idle segment files, and waits. No directory goes
+ * offline. If records wait meanwhile, other brokers take over as for a hung disk, unless
+ * log.dir.hang.timeout.ms is 0. */
 static void relieve_descriptors(struct hung_disks *self)
 {
     struct broker *broker = self->broker;
@@ -178,6 +182,7 @@ static void log_stall(struct hung_disks *self, int index, bool became_hung)
     }
 }
 
+/* A sync on a device that is otherwise working may take six timeouts. */
 static bool is_sync_progressing(const struct hung_disks *self, int index)
 {
     const struct disk_stall *stall = &self->dirs[index].stall;
@@ -272,7 +277,10 @@ static void update_state(struct hung_disks *self)
     }
 }
 
-/* Returns true if the shutdown was abandoned. */
+/* Returns true if the shutdown was abandoned.
+ *
+ * The node then exits with status 1, and recovers at the next start. The kernel may keep the
+ * process until the operation returns. */
 static bool check_shutdown(struct hung_disks *self)
 {
     struct broker *broker = self->broker;

@@ -47,6 +47,9 @@ void readiness_begin_wait(struct broker *broker)
     broker->readiness.is_waiting = true;
 }
 
+/* A broker is ready while it is unfenced and not shutting down, and a dedicated controller while it
+ * knows the quorum's leader. After a start, a node also waits for its replicas to be in sync and,
+ * if it joins the quorum automatically, for its vote. systemd waits for the same. */
 void readiness_review(struct broker *broker)
 {
     if (broker->readiness.is_waiting && broker_status(broker).serves_all_logs) {

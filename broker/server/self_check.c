@@ -532,6 +532,7 @@ static void take_sample(struct env_timer *timer)
     env_timer_set(broker->env, timer, self->now_ms + INTERVAL_MS);
 }
 
+/* Nodes of Apache Kafka report none of these conditions. */
 void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx),
                       struct disk_counters (*read_disk)(uint64_t volume_id))
 {

@@ -55,6 +55,8 @@ static int32_t id_of(const struct telemetry_subscription *subscription,
     return (int32_t)id;
 }
 
+/* To match an instance id from librdkafka's log, a pattern needs '-' for its '+', and '_' for its
+ * '/'. */
 struct telemetry_subscription telemetry_subscription_of(const struct image *image,
                                                         const struct uuid *instance_id,
                                                         const char *const client[CLIENT_SELECTORS],

@@ -249,6 +249,8 @@ static void warn(struct telemetry *telemetry, const struct telemetry_client *cli
     }
 }
 
+/* Histograms are dropped, and so are values beyond 2,000 for a client or about 30,000 for a
+ * principal. */
 enum kafka_error telemetry_on_push(struct telemetry *telemetry,
                                    const struct telemetry_client *client,
                                    const struct telemetry_push *push)

@@ -544,6 +544,9 @@ static const struct source {
     {AWS_CREDENTIALS_INSTANCE, "the instance metadata", search_instance},
 };
 
+/* The order is that of the AWS SDK for Java: -Daws.* in KAFKA_OPTS, the AWS_* variables, a web
+ * identity token, the profile, and the container's or instance's role. Unlike the SDK, the search
+ * stops at a source that is configured but fails. */
 static enum err fetch_credentials(const void *ctx, int64_t now_ms, struct credentials *out,
                                   struct err_text *text)
 {

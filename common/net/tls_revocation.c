@@ -31,6 +31,8 @@ static bool parse_crls(struct net_tls *tls, const struct bytes *file)
     return crl != NULL;
 }
 
+/* A node does not start with a missing, empty or damaged file. A running node refuses such a file,
+ * and a list with a lower CRL number than it has. An expired list still applies. */
 enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_file read_file,
                            void *ctx, struct err_text *text)
 {

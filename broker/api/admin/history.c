@@ -99,7 +99,10 @@ static struct wire_str copy_of(struct request *request, struct wire_str text)
     return wire_str(wire_str_dup(&request->arena, text));
 }
 
-/* Returns false if the caller may not see the event. `only_name` may be NULL. */
+/* Returns false if the caller may not see the event. `only_name` may be NULL.
+ *
+ * Changes of configs, quotas, policies, partition counts, replicas and offsets show their old and
+ * new values. Passwords and unknown settings show none. */
 static bool describe_event(struct request *request, const struct history_stored_event *event,
                            const struct wire_str *only_name,
                            struct describe_history_response_event *out)

@@ -118,6 +118,8 @@ static void check_start(struct alteration *self, struct goal_id id, const struct
     }
 }
 
+/* Self-healing leaves offline partitions and an operator's reassignments alone, except that a drain
+ * cancels a move to the drained broker. */
 static void start_goal(struct alteration *self, int32_t broker_id)
 {
     struct controller *controller = self->healing->controller;
@@ -237,6 +239,9 @@ static void begin_maintenance(struct alteration *self, int32_t broker_id)
     }
 }
 
+/* A broker in maintenance is not rebuilt, and leads a partition only if no other broker can.
+ * `cluster restart` begins and ends maintenance for each broker, but an evacuated broker stays
+ * evacuated. */
 static void evacuate(struct alteration *self, int32_t broker_id)
 {
     struct controller *controller = self->healing->controller;

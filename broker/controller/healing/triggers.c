@@ -23,6 +23,7 @@ static enum cause find_full_disk(const struct healing *healing,
     return healing->has_full_disk ? CAUSE_PLACEMENT : CAUSE_NONE;
 }
 
+/* A broker counts as new if it has under a quarter of the mean number of replicas. */
 static enum cause find_new_broker(const struct healing *healing,
                                   const struct healing_broker *broker)
 {

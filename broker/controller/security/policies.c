@@ -75,6 +75,8 @@ static bool agrees_with_shorter(const struct image *image, const struct broker_s
     return true;
 }
 
+/* A rule that contradicts a shorter prefix is refused unless it is an exception, which never
+ * replaces a total. Overlapping ranges are no contradiction, and patterns are not compared. */
 bool policies_agree(const struct image *image, const struct broker_settings *settings,
                     const char *prefix, const char *name, struct err_text *text)
 {
@@ -91,6 +93,8 @@ bool policies_agree(const struct image *image, const struct broker_settings *set
     return true;
 }
 
+/* The default replication adapts to the rules: if one requires it, a topic gets fewer than three
+ * replicas, or no higher minimum ISR. */
 bool policies_allow_number(const struct controller *controller, const char *topic, const char *name,
                            int64_t number)
 {
@@ -273,6 +277,10 @@ static struct policy_rule *next_rule_of(const struct policies *all, const char *
     return NULL;
 }
 
+/* New topics are checked, including restored, undeleted and automatically created ones. So are
+ * changes that add partitions, set configs or alter the replication factor, but not other moves or
+ * self-healing. Rules apply to effective values: an unset config has the default, and a retention
+ * of -1 exceeds every maximum. Where one setting caps another, both values must comply. */
 enum kafka_error policies_check(const struct controller *controller,
                                 const struct policy_topic *before, const struct policy_topic *after,
                                 struct err_text *text)
@@ -298,6 +306,9 @@ enum kafka_error policies_check(const struct controller *controller,
     return KAFKA_NONE;
 }
 
+/* A deleted topic stops counting towards the totals at once, although its data may be held. An
+ * existing topic without retention.bytes adds nothing, and accepts any value with which it alone
+ * would fit. */
 void policies_charge(struct controller *controller, const struct policy_topic *before,
                      const struct policy_topic *after)
 {

@@ -10,6 +10,9 @@
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 
+/* Apache Kafka matches no client with a group. While any node runs it, ACLs for groups cannot be
+ * created, and the claim cannot be set dynamically. While the active controller runs it, brokers
+ * refuse to forward the requests of a user with groups. */
 enum kafka_error user_groups_check_nodes(const struct controller *controller, const char *subject,
                                          struct err_text *text)
 {

@@ -35,6 +35,7 @@ static struct log_dir *next_on_volume(struct log_dir *dir, int *index)
     for (int other##_index = 0; other##_index == 0;)                                               \
         for (struct log_dir * other; (other = next_on_volume(dir, &other##_index)) != NULL;)
 
+/* Reclaiming begins below about 1 % of free space, and at most 1 GiB. */
 int64_t set_aside_margin_bytes(int64_t total_bytes)
 {
     return 2 * log_reserved_bytes(total_bytes) + MIN(total_bytes / 100, 1 << 30);
@@ -71,6 +72,7 @@ static void consider(struct victim *best, struct log_dir *dir, const struct list
     }
 }
 
+/* An owner is the principal that deleted the topic, together with the topic's policy prefix. */
 static struct victim choose_victim(struct log_dir *dir)
 {
     struct victim best = {0};

@@ -56,6 +56,8 @@ bool replicas_dir_is_hung(const struct replica_manager *manager, const struct lo
     return mask_has(manager, manager->hung_dirs, dir);
 }
 
+/* If a partition must stay on a hung disk, its writes fail with KAFKA_STORAGE_ERROR once 16 MiB are
+ * queued. */
 bool hung_disk_blocks_append(const struct replica *replica)
 {
     return replicas_dir_is_hung(replica->manager, replica->dir) &&

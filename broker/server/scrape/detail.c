@@ -41,6 +41,9 @@ void scrape_history_free(struct scrape_history *history)
     }
 }
 
+/* Besides the totals, `reduced` has topics, groups, clients, offsets with lag, and partitions that
+ * are under-replicated, lag or have an open transaction. `minimal` has only stalled groups, hanging
+ * transactions and topics whose tiering fails. */
 void scrape_choose_detail(struct scrape *scrape)
 {
     struct broker *broker = scrape->broker;

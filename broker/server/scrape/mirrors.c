@@ -21,6 +21,8 @@ static void add_topic(struct scrape *scrape, const struct mirror_scan *scan)
     samples_add(out, METRIC_MIRROR_STOPPED, labels, summary->stopped_partitions);
 }
 
+/* An unchanged report is stored only every five minutes. If both the mirror and its coordinator
+ * have failed, the ages can therefore be that much too high. */
 bool scrape_mirrors(struct scrape *scrape)
 {
     struct samples *out = scrape->samples;

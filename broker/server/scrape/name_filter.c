@@ -48,6 +48,8 @@ static bool may_describe_clients(const struct name_filter *filter)
            authorizer_allows_all(authorizer, &groups);
 }
 
+/* A topic or a group needs Describe on it, except for Kafka's internal topics. The labels of
+ * clients need Describe on all topics and groups, and DescribeConfigs on the cluster. */
 static bool may_describe(const struct name_filter *filter, enum acl_resource_type type,
                          const char *name)
 {
@@ -68,6 +70,7 @@ static bool is_fixed_topic_label(const char *value)
                0;
 }
 
+/* The hash of a hidden name differs between nodes, and after a restart. */
 static const char *apply(const struct label_filter *base, const char *name, const char *value,
                          char buffer[SAMPLES_LABEL_BYTES])
 {

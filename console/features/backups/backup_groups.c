@@ -65,6 +65,9 @@ static void describe_resumption(const struct catalog *c, int64_t newest_ms, char
                   "has them. Exactly-once state may count repeated records twice");
 }
 
+/* A group without usable offsets starts at the oldest record that it could then read, whatever its
+ * auto.offset.reset is. A share group repeats at least its last batch, and its members get the
+ * topic only when the restore is done. */
 void backup_groups_preview(struct action_plan *plan, const struct catalog *c)
 {
     struct selection_totals sum = sum_selection(c);

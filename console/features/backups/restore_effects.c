@@ -60,6 +60,8 @@ static bool add_gains(const struct restore_effects *effects, struct action_plan 
     return plan->row_count > first;
 }
 
+/* A restored topic's replication factor is at most the number of brokers, and then grows with the
+ * cluster. A pattern skips held topics, which must be named. */
 void restore_effects_add_topic(struct restore_effects *effects, struct action_plan *plan,
                                const struct catalog_topic *t)
 {

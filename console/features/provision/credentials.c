@@ -23,6 +23,8 @@ static const struct {
 
 static const char *const state_names[] = {"valid", "superseded", "withdrawn", "revoked"};
 
+/* The id tells two copies of the directory apart. A copy leaves a stage only when every node
+ * reports that copy's id. */
 static void draw_stage_id(struct credentials *c, struct arena *arena)
 {
     snprintf(c->stage_id, sizeof c->stage_id, "%.*s", (int)sizeof c->stage_id - 1,
@@ -110,6 +112,8 @@ static void advance_password(struct password *password, enum rotation_stage stag
     }
 }
 
+/* A running node refuses files from an earlier stage, but a starting node cannot tell. Of the
+ * passwords other than the nodes' own, a host has only hashes. */
 void credentials_advance(struct credentials *c, struct arena *arena)
 {
     ASSERT(c->kinds != 0);

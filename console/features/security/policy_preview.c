@@ -15,6 +15,8 @@ struct preview_call {
     struct policy_preview *out;
 };
 
+/* The preview counts the violators of each rule, even of one that is already set, and names up to
+ * 20 for up to five rules. It needs Alter on the cluster; a listing needs only DescribeConfigs. */
 static void describe_violators(struct arena *arena, const char *rule,
                                const struct alter_policies_response_preview *found, char *line)
 {

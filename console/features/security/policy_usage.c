@@ -73,6 +73,8 @@ static void measure_prefix(const struct model *m, struct item_list all, struct p
     }
 }
 
+/* The usage includes set-aside data, and deleted files whose file.delete.delay.ms exceeds a minute.
+ * It omits remote segments, and the topics that the user may not describe. */
 void policy_usage_measure(struct model *draft)
 {
     LOCAL_ARENA(arena);

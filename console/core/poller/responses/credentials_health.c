@@ -32,6 +32,9 @@ static void describe_retired_host(const struct describe_statistics_response_brok
     }
 }
 
+/* The hosts are known from the nodes' revocation lists, and from the cluster's directory if the
+ * client file is in it. In that case, the console also checks the nodes' certificates against the
+ * directory's list. */
 void credentials_health_apply(struct model *draft, int32_t node,
                               const struct describe_statistics_response_broker *r,
                               struct newest_credentials *newest,
