@@ -185,6 +185,17 @@ static bool may_bounce(const struct planner *p, const struct item *it, int from,
            p->nodes[to].load[BYTES] > p->nodes[from].load[BYTES];
 }
 
+/* A fill replaces followers, and then chooses which leaders must change. Returns the merit of that,
+ * in halves of a replica of the topic. It only breaks ties if the source has no surplus. */
+static int bonus_for_spared_leader(const struct planner *p, const struct item *it, int from,
+                                   int on_source)
+{
+    if (p->goal.kind != PLACEMENT_FILL || from == it->original[0]) {
+        return 0;
+    }
+    return (on_source - 1) * p->usable_count >= it->topic->replica_count ? 3 : 1;
+}
+
 /* Looks among the group's brokers for a better move than *best. */
 static void search_group(struct search *s, struct item *it, int from, struct group g,
                          struct candidate *best)
@@ -193,6 +204,7 @@ static void search_group(struct search *s, struct item *it, int from, struct gro
     enum measure measure = measure_of(it);
     const int *of_topic = planner_topic_counts(p, it->topic, REPLICAS);
     int limit = topic_limit(s, it, of_topic[from]);
+    int spared_leader_bonus = bonus_for_spared_leader(p, it, from, of_topic[from]);
     for (int i = 0; i < g.count && limit >= 0; i++) {
         int to = g.brokers[i];
         s->work++;
@@ -204,7 +216,7 @@ static void search_group(struct search *s, struct item *it, int from, struct gro
         }
         if (!may_bounce(p, it, from, to) && may_arrive(p, it, from, to)) {
             struct score score = {{in_rack(p, it, from, from) - in_rack(p, it, to, from),
-                                   of_topic[from] - of_topic[to],
+                                   2 * (of_topic[from] - of_topic[to]) + spared_leader_bonus,
                                    p->nodes[from].load[measure] - p->nodes[to].load[measure]}};
             if (is_better(&score, &best->score)) {
                 *best = (struct candidate){score, from, to};
@@ -360,6 +372,19 @@ static bool may_lead(const struct planner *p, const struct item *it, int broker)
            (!restores || n->named || n->broker->id == it->partition->leader);
 }
 
+/* A fill changes a leader only to give a filled broker its share, or if its replica leaves. */
+static bool suits_fill(const struct search *s, const struct item *it, int to)
+{
+    const struct node *n = &s->p->nodes[to];
+    if (s->p->goal.kind != PLACEMENT_FILL || to == it->original[0]) {
+        return true;
+    }
+    double share = s->mean[LEADERS];
+    bool has_surplus = (double)s->p->nodes[it->leader].load[LEADERS] >= share + 1;
+    return s->rule.evens_load && (n->named ? (double)n->load[LEADERS] < share
+                                           : has_surplus && !has_replica(it, it->original[0]));
+}
+
 static void count_leader(struct planner *p, const struct item *it, int sign)
 {
     p->nodes[it->leader].load[LEADERS] += sign;
@@ -385,7 +410,8 @@ static bool improve_leader(struct search *s, struct item *it)
         const int *of_topic = planner_topic_counts(p, it->topic, LEADERS);
         int topic_gap = of_topic[it->leader] - of_topic[to];
         struct score score = {{topic_gap, -low}};
-        if (topic_gap >= rule.topic_gap && may_lead(p, it, to) && is_better(&score, &best.score)) {
+        if (topic_gap >= rule.topic_gap && may_lead(p, it, to) && suits_fill(s, it, to) &&
+            is_better(&score, &best.score)) {
             best = (struct candidate){score, it->leader, to};
         }
     }

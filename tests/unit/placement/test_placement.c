@@ -269,6 +269,44 @@ static void test_a_partial_fill_is_blocked(void **state)
     EXPECT(FILL, "1", "0:fill>1 1:fill>1 2:fill>1");
 }
 
+/* `is_striped` replaces the random replicas with those that a controller gives new topics. */
+static void check_fill_of_leaders(struct shape s, bool is_striped)
+{
+    fixture_build(&f, s);
+    int filled = s.brokers - 1;
+    for (int i = 0; is_striped && i < s.partitions; i++) {
+        for (int k = 0; k < s.factor; k++) {
+            f.replicas[i][k].broker = (i + k) % filled;
+        }
+        f.partitions[i].leader = i % filled;
+    }
+    struct placement plan = placement_plan(
+        &f.cluster, (struct placement_goal){PLACEMENT_FILL, &filled, .broker_count = 1}, &f.arena);
+    int gained = ARRAY_SUM(int, c, plan.changes, plan.count, c->leader == filled);
+    int changed =
+        ARRAY_SUM(int, c, plan.changes, plan.count, c->leader != f.partitions[c->partition].leader);
+    int share = s.partitions / s.brokers;
+    assert_int_equal(changed, gained);
+    assert_in_range(gained, share - 1, share + 1);
+}
+
+/* Release 0.13.0 changed 150 of 277 leaders to give a fourth broker its 70. */
+static void test_a_fill_changes_only_the_leaders_that_it_takes(UNUSED void **state)
+{
+    rng_seed(&f.rng, 1);
+    for (int variant = 0; variant < 96; variant++) {
+        static const int topic_sizes[] = {1, 6, 50, 277};
+        check_fill_of_leaders((struct shape){.brokers = 4 + variant / 32,
+                                             .empty_brokers = 1,
+                                             .dirs = 1,
+                                             .partitions = 277,
+                                             .topic_size = topic_sizes[variant % 4],
+                                             .factor = 2 + variant / 4 % 2,
+                                             .size_doublings = variant / 8 % 2},
+                              variant / 16 % 2 == 0);
+    }
+}
+
 static void test_disk_relief(void **state)
 {
     (void)state;
@@ -519,6 +557,7 @@ TEST_MAIN()
         cmocka_unit_test(test_several_directories),
         cmocka_unit_test(test_partitions_that_must_stay),
         cmocka_unit_test(test_rack_repair),
+        cmocka_unit_test(test_a_fill_changes_only_the_leaders_that_it_takes),
         cmocka_unit_test(test_disk_relief),
         SLOW_TEST(cmocka_unit_test(test_goals_are_safe_and_come_to_rest)),
     };
