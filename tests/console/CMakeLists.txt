@@ -17,7 +17,7 @@ set(console console_features console_headless)
 set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_tests(test_console_poller FOLDERS ${folders} TESTS test_console_poller SOURCES fixtures/fake_cluster.c USES console_features
   LINKS PkgConfig::LIBUV ${FAKE_ADMIN_CLIENT} -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
-set(actions action action_engine action_transitions admin_actions advice elect_bulk evacuate_leaders group_skip group_type_actions healing change_journal
+set(actions action action_engine action_transitions admin_actions advice elect_bulk move_leaders evacuate_leaders group_skip group_type_actions healing change_journal
   reassign reassignment_run rebalance reset_offsets reset_offsets_targets resume_undo tiering traffic_balance)
 list(TRANSFORM actions PREPEND test_console_)
 unit_tests(console_action_tests FOLDERS ${folders} TESTS ${actions}

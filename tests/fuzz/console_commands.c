@@ -17,6 +17,7 @@ void note_session_close(struct session *s) __asm__("__wrap_session_close");
 void real_session_close(struct session *s) __asm__("__real_session_close");
 
 #define EMPTY_GROUPS "DescribeGroups.groups.members=0 DescribeGroups.groups.group_state=Empty"
+#define NOT_EVACUATED "DescribeSelfHealing.maintenance=0 DescribeSelfHealing.evacuations=0"
 #define DYNAMIC_QUORUM                                                                             \
     "ApiVersions.supported_features.name=kraft.version "                                           \
     "ApiVersions.finalized_features.name=kraft.version "                                           \
@@ -92,6 +93,17 @@ const struct console_command console_commands[] = {
     {"cluster check --migration", WIRE_DESCRIBE_CONFIGS, NULL},
     {"mirror failover t0 --confirm t0", WIRE_INCREMENTAL_ALTER_CONFIGS,
      "DescribeConfigs.results.resource_name=t0 DescribeConfigs.results.configs.name=mirror.source"},
+    {"partition move-leader t0 --to 2", WIRE_ALTER_PARTITION_REASSIGNMENTS, NOT_EVACUATED},
+    {"partition move-leader t* --off 1", WIRE_ALTER_PARTITION_REASSIGNMENTS, NOT_EVACUATED},
+    {"partition move-leader --filter t0 --spread", WIRE_ALTER_PARTITION_REASSIGNMENTS,
+     NOT_EVACUATED},
+    {"partition reassign t0 2,1", WIRE_LIST_PARTITION_REASSIGNMENTS, NULL},
+    {"partition reassign t0 cancel", WIRE_LIST_PARTITION_REASSIGNMENTS, NULL},
+    {"topic alter --filter t0 --partitions 3 --confirm t0", WIRE_CREATE_PARTITIONS,
+     "CreatePartitions.results=1"},
+    {"topic alter --filter t0 --replication-factor 1 --confirm cluster",
+     WIRE_ALTER_PARTITION_REASSIGNMENTS, NULL},
+    {"topic truncate --filter t0 --confirm t0", WIRE_DELETE_RECORDS, NULL},
 };
 const size_t console_commands_count = ARRAY_LENGTH(console_commands);
 

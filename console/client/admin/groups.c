@@ -60,6 +60,25 @@ const struct admin_group *admin_describe_group(struct admin admin, const char *g
                                                       ADMIN_READS(admin_group, read_group)});
 }
 
+static void read_operations(struct admin_result *result, UNUSED struct arena *arena)
+{
+    const struct describe_groups_response *from = result->response;
+    ((struct admin_group *)result)->authorized_operations =
+        from->groups.count > 0 ? from->groups.items->authorized_operations : -1;
+}
+
+const struct admin_group *admin_describe_group_operations(struct admin admin, const char *group)
+{
+    /* From version 6 on, any group but a classic one gets an error instead (KIP-1043). */
+    enum { WITH_OPERATIONS = 3, WITH_NOT_FOUND = 6 };
+    struct wire_str id = wire_str(group);
+    struct describe_groups_request body = {.groups = {&id, 1},
+                                           .include_authorized_operations = true};
+    return ADMIN_CALL(admin, describe_groups, &body, .node = cluster_coordinator(group),
+                      .min_version = WITH_OPERATIONS, .below_version = WITH_NOT_FOUND,
+                      .entries = "groups", ADMIN_READS(admin_group, read_operations));
+}
+
 const struct admin_result *admin_delete_group(struct admin admin, const char *group)
 {
     struct wire_str id = wire_str(group);

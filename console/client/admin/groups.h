@@ -23,10 +23,13 @@ enum admin_group_protocol { ADMIN_CLASSIC_GROUP, ADMIN_CONSUMER_GROUP, ADMIN_STR
 struct admin_group {
     struct admin_result result; /* Its only entry has the group's error. */
     int member_count;
+    int32_t authorized_operations; /* Only the second function sets it. Negative if unknown. */
 };
 
 const struct admin_group *admin_describe_group(struct admin admin, const char *group,
                                                enum admin_group_protocol protocol);
+/* Works for a group of any protocol, and for one that does not exist. */
+const struct admin_group *admin_describe_group_operations(struct admin admin, const char *group);
 const struct admin_result *admin_delete_group(struct admin admin, const char *group);
 
 struct admin_member {

@@ -38,6 +38,7 @@ struct runner {
     char poll_error[TEXT_MAX];
     bool access_denied; /* The cluster rejected the console's connections. */
     bool planned;       /* The plan is complete. */
+    bool awaits_rights; /* Only the check of the user's rights keeps it from starting. */
     bool validating;    /* A dry run has not received the result of the broker's validation. */
     bool validated;
     struct err_text start_error; /* The reason why the action could not start, or empty. */
@@ -148,7 +149,8 @@ static void start(struct runner *p)
 {
     struct action *a = p->action;
     p->planned = true;
-    if ((a->plan.possible || a->plan.already_applied) &&
+    /* A user who may not run a plan may still write it down for one who may. */
+    if ((a->plan.possible || a->plan.already_applied || a->plan.is_unauthorized) &&
         (!plan_files_save(a, true, p->options->rollback_path, &p->start_error) ||
          !plan_files_save(a, false, p->options->plan_path, &p->start_error))) {
         finish(p);
@@ -181,6 +183,28 @@ static void start(struct runner *p)
     poll_now(p->session.poll);
 }
 
+/* The check of the rights has a timeout of its own. */
+static void start_if_authorized(struct runner *p)
+{
+    p->awaits_rights = rights_are_awaited(p->action);
+    if (p->awaits_rights) {
+        session_clear_deadline(&p->session);
+        executor_query(&p->executor);
+    } else {
+        start(p);
+    }
+}
+
+static void on_rights(void *ctx)
+{
+    struct runner *p = ctx;
+    if (p->awaits_rights) {
+        session_set_deadline(&p->session,
+                             2 * p->timeout_ms + action_spec_planning_ms(&p->action->spec));
+        start_if_authorized(p);
+    }
+}
+
 /* A survey that is too slow leaves the figures unknown, but does not prevent the change. */
 static void on_timeout(void *ctx)
 {
@@ -199,7 +223,7 @@ static void on_timeout(void *ctx)
     /* The survey's poll must end before the one that checks the plan can start. */
     session_set_deadline(&p->session,
                          2 * p->timeout_ms + action_spec_planning_ms(&p->action->spec));
-    start(p);
+    start_if_authorized(p);
 }
 
 static bool open_action(struct runner *p, const struct model *m)
@@ -254,7 +278,7 @@ static void plan(struct runner *p, const struct model *m)
     } else if (p->action->plan.pending || throttle_awaits_rates(p->action, m, 1)) {
         executor_query(&p->executor);
     } else if (p->action->plan.survey == NULL) {
-        start(p);
+        start_if_authorized(p);
     }
 }
 
@@ -331,7 +355,7 @@ static void on_poll_end(void *ctx, const char *why)
     } else if (why[0] != '\0' && !p->planned && poll_auth_failed(p->session.poll)) {
         p->access_denied = true;
         finish(p);
-    } else if (why[0] == '\0' && m != NULL && !p->planned) {
+    } else if (why[0] == '\0' && m != NULL && !p->planned && !p->awaits_rights) {
         plan(p, m);
     } else if (p->planned && action_wants_snapshot(p->action, clock_ms())) {
         poll_now(p->session.poll);
@@ -352,9 +376,20 @@ static void report_remaining_drift(struct action *a)
     }
 }
 
+/* A dry run that exports its plan as a file is useful to a user who may not run that plan. */
+static bool is_unauthorized_export(const struct runner *p)
+{
+    const struct options *o = p->options;
+    return p->action->plan.is_unauthorized && o->dry_run && p->start_error.text[0] == '\0' &&
+           (o->format == FORMAT_CSV || o->plan_path != NULL || o->rollback_path != NULL);
+}
+
 static int status_of(const struct runner *p)
 {
     const struct action *a = p->action;
+    if (is_unauthorized_export(p)) {
+        return action_left_out_count(a) > 0 ? RUN_ACTION_FAILED : RUN_ACTION_DONE;
+    }
     if ((!p->planned && p->start_error.text[0] == '\0') || p->validating) {
         return RUN_ACTION_UNKNOWN;
     }
@@ -432,6 +467,7 @@ static void run_loop(struct runner *p)
     session_catch_signal(&p->session, SIGTERM);
     executor_init(&p->executor, p->run->journal, p->session.client, p->action, on_response, p);
     p->executor.timeout_ms = p->timeout_ms;
+    p->executor.on_rights = on_rights;
     p->executor.host = (struct action_host){&p->session.loop, &p->options->target,
                                             p->options->target.read_only || p->options->dry_run,
                                             p->options->has_timeout ? p->options->timeout_ms : 0};

@@ -182,7 +182,7 @@ static void print_program_help(FILE *to)
     fprintf(to, "Common commands:\n");
     for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
         if (c->common != NULL) {
-            fprintf(to, "  %-18s%s\n", c->name, c->common);
+            fprintf(to, "  %-23s%s\n", c->name, c->common);
         }
     }
     fprintf(to, "Nouns (the usual verbs are list, describe, create, alter and delete):\n");

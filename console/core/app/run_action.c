@@ -57,6 +57,9 @@ static void print_csv(const struct action *a)
     for (int i = a->plan.row_count; i < action_listed_count(a); i++) {
         PRINT_ERROR("%s", action_row_text(a, i, TEXT_BUFFER));
     }
+    if (a->plan.is_unauthorized) {
+        PRINT_ERROR("%s", a->plan.notice);
+    }
 }
 
 static int report(const struct action_run *run, int status)
@@ -132,15 +135,18 @@ static int mark_shown_rows(const struct options *o, struct view *v, struct actio
     if (!list_options_filter(&v->table, text_or(o->list.filter, ""))) {
         return RUN_ACTION_USAGE;
     }
-    if (t->shown_count == 0 || t->shown_count > MARKED_MAX_OBJECTS) {
+    bool has_partitions = v->ops->rows == &object_partition;
+    int max_count = has_partitions ? ACTION_MAX_PARTITIONS : MARKED_MAX_OBJECTS;
+    if (t->shown_count == 0 || t->shown_count > (size_t)max_count) {
         return run_action_fail(o, RUN_ACTION_FAILED,
                                TEXT_FORMAT("the filter selects %zu %s, but must select 1 to %d",
-                                           t->shown_count, v->ops->name, MARKED_MAX_OBJECTS));
+                                           t->shown_count, v->ops->name, max_count));
     }
     spec->marks = arena_array(&spec->arena, t->shown_count, sizeof *spec->marks);
     FOR_EACH(index, t->shown, t->shown_count) {
-        spec->marks[spec->mark_count++] =
-            (struct action_mark){arena_strdup(&spec->arena, t->rows[*index].id.name), -1};
+        struct row_id id = t->rows[*index].id;
+        spec->marks[spec->mark_count++] = (struct action_mark){
+            arena_strdup(&spec->arena, id.name), has_partitions ? (int32_t)id.number : -1};
     }
     return RUN_ACTION_DONE;
 }
@@ -161,7 +167,9 @@ static bool selects_by_pattern(const struct options *o)
 static int select_objects(const struct options *o, struct action_spec *spec)
 {
     struct view_target target =
-        VIEW_TARGET(view_named(spec->group[0] != '\0' ? "groups" : "topics"));
+        VIEW_TARGET(view_named(spec->group[0] != '\0'                   ? "groups"
+                               : command_selects_partitions(o->command) ? "partitions"
+                                                                        : "topics"));
     struct poll_scope scope = {.parts = target.ops->parts, .everything = true};
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];

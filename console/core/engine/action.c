@@ -21,6 +21,7 @@
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/copy_progress.h"
+#include "console/core/engine/election_retry.h"
 #include "console/core/engine/intent.h"
 #include "console/core/engine/leader_moves.h"
 #include "console/core/engine/outcome.h"
@@ -359,7 +360,10 @@ void action_on_response(struct action *a, const struct action_response *response
     }
     a->response_ms = now_ms;
     a->unreadable_since_ms = 0;
-    if (response->error == ERR_NONE) {
+    if (response->error == ERR_NONE && election_retry_postpone(a, response)) {
+        a->touched = a->touched || response->done > 0 || action_error_is_ambiguous(response->code);
+        action_enter(a, ACTION_VERIFYING);
+    } else if (response->error == ERR_NONE) {
         handle_error_code(a, response);
         leader_moves_advise(a);
     } else if (response->advice != NULL) {

@@ -8,8 +8,8 @@
  * Only the previewed plan is ever executed. After confirmation, the plan is rebuilt from a newer
  * snapshot. If the two plans differ, nothing is sent and the new preview is shown.
  *
- * Requests are never retried. If a request may or may not have been applied, the outcome is
- * reported as unknown.
+ * If a request may or may not have been applied, the outcome is reported as unknown. Only an
+ * election is ever sent again; see election_retry.h.
  *
  * action.c has these steps in order. Large plans run in batches, with health checks in between; see
  * run_plan_in_batches.c. */
@@ -158,6 +158,11 @@ enum action_state {
     ACTION_OUTCOME
 };
 
+struct action_row_error {
+    enum kafka_error code;
+    const char *message; /* The broker's, or NULL. */
+};
+
 /* The result of an admin request. Its pointers are valid only during the callback. */
 struct action_response {
     enum err error;  /* A transport error, or ERR_NONE if a response arrived. */
@@ -173,6 +178,7 @@ struct action_response {
     /* One flag per planned change, set if that change failed. NULL if the response has no
      * per-partition results. */
     const bool *failed;
+    const struct action_row_error *row_errors; /* Likewise, with the error of each. May be NULL. */
     /* Not NULL if the kind has given up a step; see admin_request_give_up(). */
     const char *advice;
 };
@@ -296,6 +302,11 @@ struct action {
     unsigned preview_id; /* Changes with each new preview; unique within the process. */
     int64_t survey_id;   /* Identifies the action's survey; see consequences.h. */
     int64_t opened_ms;
+    /* For one of several marked rows that are changed in turn, its number from 1; otherwise 0. */
+    int series_number;
+    int series_count;
+    bool has_rights_report;        /* The executor has asked for plan.unknown_rights. */
+    char rights_refusal[TEXT_MAX]; /* Not empty if the user lacks one of them. */
     bool awaits_survey; /* The caller shows no plan before the survey. Set after action_open(). */
     bool outdated;      /* The cluster has changed since the preview was built. */
     /* The confirmed plan no longer matched the cluster, so a new plan is shown for confirmation. */

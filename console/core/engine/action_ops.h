@@ -6,6 +6,7 @@
 #include "console/core/engine/action.h"
 #include "console/core/engine/action_query.h"
 #include "console/core/engine/admin_request.h"
+#include "console/core/engine/rights.h"
 #include "console/core/poller/poller.h"
 #include "console/core/text/parameter.h"
 
@@ -130,6 +131,7 @@ struct action_ops {
      * can wait for the controller's report. It must not fail then. */
     bool repeats_resolve;
     struct action_reads reads;
+    struct action_rights rights;
 
     /* Computes the action's changes from cluster state `m` and stores them in `plan`. Returns
      * false, with an error in `text`, if the topic, group or broker does not exist. Sets

@@ -69,7 +69,8 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
         return row->sets_dirs;
     }
     if (phase == ACTION_PHASE_REPLICAS) {
-        return !action_brokers_equal(row->replicas, action_row_assignment(row, phase));
+        return row->refusal_count == 0 && /* The reassignment has preceded the election. */
+               !action_brokers_equal(row->replicas, action_row_assignment(row, phase));
     }
     return phase == ACTION_PHASE_ORDER ? row->interim.count > 0
                                        : row->before != row->after || row->rewrites;

@@ -12,12 +12,14 @@ enum { ACTION_MAX_DETAILS = 16, ACTION_MAX_CONSEQUENCES = 12, ACTION_MAX_FIGURES
 #define ACTION_CLUSTER_LABEL "cluster"
 
 struct broker_load;
+struct right;
 
 /* One "label: value" line in the preview of an admin action. JSON output uses the label as the
  * key. */
 struct action_detail {
     const char *label;
     char text[TEXT_MAX];
+    bool is_routine; /* It says what nearly every plan would say, so only JSON shows it. */
 };
 
 /* A number in the preview's consequences. */
@@ -91,6 +93,10 @@ struct action_row {
     int64_t skipped_bytes; /* The part of that size which new replicas leave in remote storage. */
     int64_t copied_bytes;  /* The bytes that its new replicas have copied so far. */
     enum action_row_state state;
+    /* How often its election was refused, and when and why the last time; see election_retry.h. */
+    int refusal_count;
+    int64_t refused_ms;
+    const char *refusal;
 };
 
 /* An object that an action should change, but cannot; see undo.h. */
@@ -142,6 +148,11 @@ struct action_plan {
     int figure_count;
     const struct survey_needs *survey; /* Not NULL while the figures await their poll. */
     const char *undo_limit;            /* Follows "possible", as in "for 1 day"; or NULL. */
+    /* See rights.h. These four are neither recorded nor compared. */
+    struct right *unknown_rights; /* In `arena`. Only a request can tell if the user has them. */
+    int unknown_right_count;
+    bool may_lack_rights; /* The user is known to lack some other right. */
+    bool is_unauthorized; /* Only a missing right makes the plan impossible. */
     /* Identifies the target (for example by topic id), to detect that it was recreated between the
      * preview and execution. It is not displayed. */
     char fingerprint[TEXT_MAX];

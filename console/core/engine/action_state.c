@@ -10,8 +10,9 @@ enum { UNCONFIRMED = TO(PREVIEW) | TO(OUTCOME) };
 /* The states that can follow each state, besides ACTION_CLOSED, which can follow any.
  *
  * Only ACTION_READY leads to a request. A plan's first request follows ACTION_CHECKING, and a
- * further one follows ACTION_VERIFYING, which only an accepted request enters. An update of the
- * throttle interrupts a state with a request of its own, and then returns to that state. */
+ * further one follows ACTION_VERIFYING, which only an accepted request or a postponed election
+ * enters. An update of the throttle interrupts a state with a request of its own, and then returns
+ * to that state. */
 static const struct {
     unsigned by_plan;
     unsigned by_throttle;

@@ -39,6 +39,14 @@ void admin_request_add_row_result(struct admin_request *r, int row, enum kafka_e
     r->result.done += code == KAFKA_NONE;
     r->result.failed = r->failed;
     r->failed[row] = code != KAFKA_NONE;
+    if (code != KAFKA_NONE && r->row_errors == NULL) {
+        r->result.row_errors = r->row_errors =
+            arena_array(&r->arena, (size_t)r->plan->row_count, sizeof *r->row_errors);
+    }
+    if (code != KAFKA_NONE) {
+        r->row_errors[row] =
+            (struct action_row_error){code, arena_strdup_or_null(&r->arena, message)};
+    }
     if (!action_error_takes_priority(code, r->result.code)) {
         return;
     }

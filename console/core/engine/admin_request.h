@@ -31,6 +31,7 @@ struct admin_request {
     char progress[TEXT_MAX]; /* What a long step is waiting for, fit to show; otherwise empty. */
 
     bool *failed;        /* One flag per row of the plan; set until the row succeeds. */
+    struct action_row_error *row_errors; /* Likewise; NULL until a row fails. */
     int partition_count; /* The number of rows in the batch that need this request. */
     int result_count;    /* The number of rows that have a result. */
     int pending;         /* The number of Kafka requests in flight. */

@@ -633,6 +633,7 @@ static void describe_undo(struct action_plan *plan, const struct action_ops *ops
     } else {
         text_add(line, "possible%s%s", plan->undo_limit != NULL ? " " : "",
                  text_or(plan->undo_limit, ""));
+        plan->consequences[plan->consequence_count - 1].is_routine = plan->undo_limit == NULL;
     }
 }
 
@@ -645,6 +646,7 @@ static void review_leader_moves(struct action_plan *plan, const struct action *a
         return;
     }
     text_add(consequences_add_line(plan, "method"), "%s", text.method);
+    plan->consequences[plan->consequence_count - 1].is_routine = text.is_routine;
     if (text.warning[0] != '\0') {
         text_add(consequences_add_line(plan, "warning"), "%s", text.warning);
     }

@@ -133,6 +133,7 @@ struct leader_moves_text leader_moves_review(struct action_plan *plan,
         text_add(text.method, "; broker %d is a slow follower, and may leave the ISR",
                  (int)slow_id);
     }
+    text.is_routine = plan->may_hand_over && m->healing != NULL && !plan->may_shrink_isr;
     return text;
 }
 

@@ -7,6 +7,7 @@
 struct leader_moves_text {
     char method[TEXT_MAX];  /* A handover, or an ordinary election with its cause and its cost. */
     char warning[TEXT_MAX]; /* The drawbacks and the lag of the new leaders. */
+    bool is_routine;        /* The method is a handover, and no follower will suffer from it. */
 };
 
 /* Describes the plan's changes of leader, and sets its members that concern handovers. */

@@ -161,6 +161,9 @@ static bool review_plan(const struct action *a, struct action_plan *plan, const 
         replica_loss_review(plan, &a->spec, m);
         consequences_review(plan, a, m);
     }
+    if (plan->possible) {
+        rights_review(plan, a, m);
+    }
     preview_order_sort(plan, m);
     return true;
 }

@@ -6,9 +6,11 @@
  * Failure modes, each of which stops the action: a request fails or gets no response; a change does
  * not take effect in time; cluster health degrades while batches remain; a partition in the next
  * batch has changed since the preview; the operator requests a stop. A plan that copies
- * data runs for long, so it first pauses to see whether health recovers. */
+ * data runs for long, so it first pauses to see whether health recovers. A refused election stops
+ * nothing; see election_retry.h. */
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/copy_progress.h"
+#include "console/core/engine/election_retry.h"
 #include "console/core/engine/replica_dirs.h"
 #include "console/core/engine/throttle_batches.h"
 #include "console/core/model/derive.h"
@@ -299,7 +301,7 @@ static bool matches_preview(const struct action_plan *plan, const struct action_
 static struct action_row *find_changed_row(const struct action *a, const struct model *m)
 {
     FOR_EACH_BATCH_ROW(row, &a->plan, a->batch) {
-        if (row->partition >= 0 && action_row_changes(&a->plan, row) &&
+        if (row->partition >= 0 && action_row_changes(&a->plan, row) && row->refusal_count == 0 &&
             !matches_preview(&a->plan, row, m)) {
             return row;
         }
@@ -480,28 +482,12 @@ static enum batch_step start_next_batch(struct action *a, const struct model *m,
     return BATCH_STEP_SEND;
 }
 
-enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX])
+/* `applied` is true if the snapshot shows the last request, and `cancelled` if it shows one of its
+ * cancellations. */
+static enum batch_step choose_step(struct action *a, const struct model *m, bool applied,
+                                   bool cancelled, char why[TEXT_MAX])
 {
-    ASSERT(a->state == ACTION_VERIFYING);
-    track_copies(a, m);
-    if (a->stop && a->batch.phase == ACTION_PHASE_REPLICAS && revert_blocked_rows(a, m)) {
-        return BATCH_STEP_SEND;
-    }
-    /* Another console may have set a throttle while the batch was copying. */
-    if (is_applied(a, m) && throttle_awaits_rates(a, m, a->progress_ms)) {
-        return BATCH_STEP_WAIT;
-    }
-    bool cancelled = collect_cancellations(a, m);
-    bool applied = is_applied(a, m);
     int phase = phase_from(a, (int)a->batch.phase + 1);
-    int reverted = ARRAY_SUM(int, row, a->plan.rows + a->batch.from, a->batch.to - a->batch.from,
-                             row->is_reverted);
-    if (applied && phase == ACTION_PHASE_COUNT && reverted > 0) {
-        batch_mark_rows(a, ACTION_ROW_DONE);
-        text_add(why, "cancelled %d move%s to a broker that is down", reverted,
-                 text_plural(reverted));
-        return BATCH_STEP_STOP;
-    }
     if (applied && batch_is_last_request(a)) {
         batch_mark_rows(a, ACTION_ROW_DONE);
         (void)batch_select_next(a);
@@ -537,4 +523,34 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         return BATCH_STEP_SEND;
     }
     return start_next_batch(a, m, why);
+}
+
+enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    ASSERT(a->state == ACTION_VERIFYING);
+    track_copies(a, m);
+    if (a->stop && a->batch.phase == ACTION_PHASE_REPLICAS && revert_blocked_rows(a, m)) {
+        return BATCH_STEP_SEND;
+    }
+    /* Another console may have set a throttle while the batch was copying. */
+    if (is_applied(a, m) && throttle_awaits_rates(a, m, a->progress_ms)) {
+        return BATCH_STEP_WAIT;
+    }
+    bool cancelled = collect_cancellations(a, m);
+    bool applied = is_applied(a, m);
+    int phase = phase_from(a, (int)a->batch.phase + 1);
+    int reverted = ARRAY_SUM(int, row, a->plan.rows + a->batch.from, a->batch.to - a->batch.from,
+                             row->is_reverted);
+    if (applied && phase == ACTION_PHASE_COUNT && reverted > 0) {
+        batch_mark_rows(a, ACTION_ROW_DONE);
+        text_add(why, "cancelled %d move%s to a broker that is down", reverted,
+                 text_plural(reverted));
+        return BATCH_STEP_STOP;
+    }
+    if (applied && phase == ACTION_PHASE_COUNT && !election_retry_replan(a, m)) {
+        batch_mark_rows(a, ACTION_ROW_DONE);
+        a->batch.from = a->batch.to;
+        return BATCH_STEP_WAIT;
+    }
+    return choose_step(a, m, applied, cancelled, why);
 }

@@ -84,9 +84,26 @@ static void check_cluster_id(struct executor *executor)
     action_sent(executor->action);
 }
 
+static void on_rights(void *ctx, const char *refusal)
+{
+    struct executor *executor = ctx;
+    if (executor->ended) {
+        return;
+    }
+    if (executor->action->survey_id == executor->rights_survey_id) {
+        rights_on_report(executor->action, refusal);
+    }
+    executor->on_rights(executor->ctx);
+}
+
 void executor_query(struct executor *executor)
 {
     executor->action->host = &executor->host;
+    if (rights_are_awaited(executor->action) && executor->rights.pending_count == 0) {
+        executor->rights_survey_id = executor->action->survey_id;
+        rights_check_start(&executor->rights, executor->client, &executor->action->plan, on_rights,
+                           executor);
+    }
     action_query_advance(&executor->query, executor->action, executor->client, clock_ms());
 }
 
@@ -129,5 +146,6 @@ void executor_free(struct executor *executor)
 {
     admin_request_free(&executor->request);
     action_query_free(executor->query);
+    rights_check_free(&executor->rights);
     arena_free(&executor->arena);
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "console/core/engine/admin_request.h"
+#include "console/core/executor/rights_check.h"
 
 struct executor {
     struct change_journal *journal;
@@ -17,6 +18,10 @@ struct executor {
     /* Lengthens the wait for the cluster id. The caller may set it after executor_init(). */
     int64_t timeout_ms;
     struct action_host host; /* The caller sets it after executor_init(). */
+    struct rights_check rights;
+    int64_t rights_survey_id; /* That of the action which the check is for. */
+    /* Runs with `ctx` after a check of rights has ended. The caller sets it. */
+    void (*on_rights)(void *ctx);
 };
 
 /* Initializes the executor. The callback receives each admin response, and must call

@@ -35,6 +35,7 @@ static void on_cluster(struct call *c, const void *response)
     int32_t allowed = r->cluster_authorized_operations; /* Negative if it is not reported. */
     c->poll->draft->security.restricted =
         allowed >= 0 && (~allowed & KAFKA_CLUSTER_OPERATIONS) != 0;
+    c->poll->draft->security.allowed_operations = MAX(allowed, 0);
     c->poll->draft->security.describes_all = r->describes_all;
     c->poll->draft->security.reads_nothing = r->reads_nothing;
     apply_fenced_brokers(c->poll->draft, r);

@@ -663,6 +663,8 @@ struct model_security {
     bool has_probed_authorizer; /* DescribeAcls has been answered at least once. */
     /* The console lacks an operation on the cluster, so it is no super user. */
     bool restricted ROW(1);
+    /* Its authorized operations on the cluster, one bit each; 0 if none is reported. */
+    int32_t allowed_operations;
     /* Only Barnabas reports these two. */
     bool describes_all ROW(3); /* No ACL hides a topic or a group from the console. */
     bool reads_nothing; /* The console may read no topic. */

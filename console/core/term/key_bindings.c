@@ -42,7 +42,7 @@ static const struct key_binding table[] = {
     {INPUT_UNDO, "undo", "preview the undo of the selected change, or of the last one", {'u'}, 10},
     {INPUT_PICK_LEADER,
      "leader",
-     "choose the partition's leader, or evacuate the broker",
+     "move leaders; evacuate a broker, return its leaders or fill it",
      {'L'},
      3},
     {INPUT_REMEDY, "remedy", "preview the problem's safe remedy, or show its evidence", {'*'}, 1},

@@ -134,6 +134,11 @@ const struct command_noun *command_noun_named(const struct grammar *g, const cha
     return NULL;
 }
 
+bool command_selects_partitions(const struct command *c)
+{
+    return starts_with(c->synopsis + (c->synopsis[0] == '['), "TOPIC[-PARTITION]");
+}
+
 bool command_is_action(const struct command *c)
 {
     return c->action != NULL;

@@ -150,6 +150,8 @@ const struct command_noun *command_noun_named(const struct grammar *g, const cha
 struct command command_for_arguments(const struct command *c, const char *const words[], int count);
 bool command_is_available(const struct command *c, enum command_where where);
 bool command_is_action(const struct command *c);
+/* Returns true if the command's selection consists of partitions, and not of topics or groups. */
+bool command_selects_partitions(const struct command *c);
 /* Returns the view that the command opens at the prompt, or NULL. */
 const struct view_ops *command_view(const struct command *c);
 /* Returns the command's verb if its noun is `noun` and it is not a form, otherwise NULL. */

@@ -71,7 +71,7 @@ static const struct placeholder core_placeholders[] = {
     {"TOPIC DESTINATION", .offer = offer_topics},
     {"TOPIC-PARTITION", .offer = offer_partitions},
     {"GROUP", .offer = offer_groups},
-    {"BROKER", .offer = offer_brokers},
+    {"BROKER BROKERS", .offer = offer_brokers},
     {"DIR", .offer = offer_dirs},
     {"TO FROM", .choices = "earliest|latest"},
     {.names = NULL},
@@ -118,6 +118,9 @@ void completion_offer_argument(const struct completion *c, const char *synopsis)
     char *choices = TEXT_FORMAT("%.*s", (int)strcspn(synopsis, " []"), synopsis);
     for (char *w = strtok_r(choices, "|", &rest); w != NULL; w = strtok_r(NULL, "|", &rest)) {
         offer_placeholder(c, w);
+    }
+    if (starts_with(synopsis, "TOPIC[-PARTITION] BROKERS")) {
+        offer_placeholder(c, "TOPIC-PARTITION");
     }
 }
 

@@ -95,6 +95,11 @@ static bool takes(const struct command *c, const char *first_arguments)
     return starts_with(c->synopsis, first_arguments);
 }
 
+bool action_dialog_takes_selection(const struct command *c)
+{
+    return command_list_contains(c->options, "filter");
+}
+
 static bool shows_group(const struct ui *ui)
 {
     const struct view_ops *ops = ui_view(ui)->ops;
@@ -112,6 +117,14 @@ static const struct object_kind *find_omitted(const struct ui *ui, const struct 
                        model_find_group(ui_displayed_model(ui), words[0]) == NULL))) {
         return &object_group;
     }
+    if (action_dialog_takes_selection(c) && takes(c, "TOPIC[-PARTITION]")) {
+        bool names_one = count > 0 && (strpbrk(words[0], ":-/[") != NULL ||
+                                       model_find_topic(ui_displayed_model(ui), words[0]) != NULL);
+        bool lacks_one = !names_one && !command_check_count(c, count, NULL);
+        return !lacks_one                                ? NULL
+               : ui_view(ui)->ops->rows == &object_topic ? &object_topic
+                                                         : &object_partition;
+    }
     if (takes(c, "TOPIC-PARTITION") && (count == 0 || strpbrk(words[0], ":-/") == NULL)) {
         return &object_partition;
     }
@@ -127,16 +140,47 @@ static bool takes_marks(const struct ui *ui, const struct command *c, const char
                                      str_equal(v->scope.group, words[0])));
 }
 
-/* Returns true if the command is for the marked topics or groups of the open view. */
+/* Returns true if the command is for the marked partitions, topics or groups of the open view. */
 static bool names_marked_rows(const struct ui *ui, const struct command *c,
                               const struct action_spec *spec)
 {
     const struct object_kind *rows = ui_view(ui)->ops->rows;
-    const char *name = rows == &object_topic   ? spec->topic
-                       : rows == &object_group ? spec->group
-                                               : "";
+    const char *name = rows == &object_topic || rows == &object_partition ? spec->topic
+                       : rows == &object_group                            ? spec->group
+                                                                          : "";
     return marked_count(ui) > 0 && str_equal(name, MARKED_ARGUMENT) &&
-           command_list_contains(c->options, "filter");
+           action_dialog_takes_selection(c);
+}
+
+DEFINE_ORDER(compare_topics, struct action_mark, strcmp(a->topic, b->topic))
+
+/* For a command that changes whole topics, a marked partition stands for its topic. */
+static void widen_marks_to_topics(struct action_spec *spec)
+{
+    int count = 0;
+    ARRAY_SORT(spec->marks, spec->mark_count, compare_topics);
+    FOR_EACH(mark, spec->marks, spec->mark_count) {
+        if (count == 0 || !str_equal(spec->marks[count - 1].topic, mark->topic)) {
+            spec->marks[count++] = (struct action_mark){mark->topic, -1};
+        }
+    }
+    spec->mark_count = count;
+}
+
+/* Returns false after a warning if the command cannot take that many rows. */
+static bool add_selection(struct ui *ui, const struct command *c, struct action_spec *spec)
+{
+    action_dialog_add_marks(ui, spec);
+    if (command_selects_partitions(c)) {
+        return true;
+    }
+    if (ui_view(ui)->ops->rows == &object_partition) {
+        widen_marks_to_topics(spec);
+    }
+    if (spec->mark_count > MARKED_MAX_OBJECTS) {
+        UI_WARN(ui, "%s takes at most %d rows; mark fewer", c->name, MARKED_MAX_OBJECTS);
+    }
+    return spec->mark_count <= MARKED_MAX_OBJECTS;
 }
 
 void action_dialog_run_command(struct ui *ui, const struct command *c,
@@ -158,13 +202,13 @@ void action_dialog_run_command(struct ui *ui, const struct command *c,
     const struct object_kind *omitted = find_omitted(ui, c, words, count);
     if (omitted != NULL) {
         struct object o = object_find(ui_view(ui), omitted);
-        if (o.name == NULL) {
+        if (o.name == NULL && (o.mark_count <= 1 || !action_dialog_takes_selection(c))) {
             UI_WARN(
                 ui, "%s needs %.*s, or %s", c->name, (int)strcspn(c->synopsis, " "), c->synopsis,
                 o.mark_count > 1 ? "one row; press U to unmark" : "a selected row of that kind");
             return;
         }
-        named[0] = object_spell(&arena, &o);
+        named[0] = o.name != NULL ? object_spell(&arena, &o) : MARKED_ARGUMENT;
         memcpy(named + 1, words, (size_t)count * sizeof *words);
         words = named;
         count++;
@@ -175,12 +219,11 @@ void action_dialog_run_command(struct ui *ui, const struct command *c,
         return;
     }
     bool is_bulk = names_marked_rows(ui, c, &spec);
-    if (is_bulk && marked_count(ui) > MARKED_MAX_OBJECTS) {
-        UI_WARN(ui, "%s takes at most %d rows; mark fewer", c->name, MARKED_MAX_OBJECTS);
+    if (is_bulk && !add_selection(ui, c, &spec)) {
         action_spec_free(&spec);
         return;
     }
-    if (is_bulk || (takes_marks(ui, c, words) && spec.topic[0] == '\0')) {
+    if (!is_bulk && takes_marks(ui, c, words) && spec.topic[0] == '\0') {
         action_dialog_add_marks(ui, &spec);
     }
     action_dialog_open(ui, &spec);

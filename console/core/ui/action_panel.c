@@ -37,6 +37,9 @@ static void add_consequences(struct lines *l, const struct action_plan *plan)
 {
     enum style style = plan->confirm_name[0] != '\0' ? STYLE_WARNING : STYLE_NORMAL;
     FOR_EACH(line, plan->consequences, plan->consequence_count) {
+        if (line->is_routine) {
+            continue;
+        }
         bool warns = str_equal(line->label, "warning") ||
                      (plan->skips_handover && str_equal(line->label, "method"));
         text_add(add_line(l, line->label, warns ? STYLE_WARNING : style), "%s%s", line->text,
@@ -49,9 +52,19 @@ static bool needs_name(const struct action *a)
     return a->plan.possible && (a->plan.confirm_name[0] != '\0' || a->protected_name != NULL);
 }
 
+/* Other users hardly ever lack a right, so their preview does not wait for the check. */
+static bool is_checking_rights(const struct action *a)
+{
+    return rights_are_awaited(a) && a->plan.may_lack_rights;
+}
+
 static void add_preview(struct lines *l, const struct action *a)
 {
     const struct action_panel *p = l->panel;
+    if (is_checking_rights(a)) {
+        text_add(add_line(l, "", STYLE_KEY), "Checking this user's rights. Esc cancels.");
+        return;
+    }
     if (a->replanned) {
         text_add(add_line(l, "", STYLE_WARNING),
                  "The cluster changed, so nothing was sent. Review the updated plan.");
@@ -227,7 +240,10 @@ static void add_outcome(struct lines *l, const struct action *a)
                  a->observed[0] == '\0' ? "verifying..." : a->observed);
     }
     add_journal_commands(l, a);
-    text_add(add_line(l, "", STYLE_KEY), "Press any key to close.");
+    text_add(add_line(l, "", STYLE_KEY), "Press any key to %s.",
+             a->result == ACTION_DONE && a->series_number < a->series_count
+                 ? "preview the next marked row"
+                 : "close");
 }
 
 int action_panel_lines(const struct action_panel *p, const struct action *a,
@@ -235,7 +251,10 @@ int action_panel_lines(const struct action_panel *p, const struct action *a,
 {
     struct lines l = {.at = lines, .panel = p};
     ASSERT(a->state != ACTION_CLOSED);
-    text_add(add_line(&l, "", STYLE_TITLE), "%s", a->plan.title);
+    text_add(add_line(&l, "", STYLE_TITLE), "%s%s", a->plan.title,
+             a->series_count == 0
+                 ? ""
+                 : TEXT_FORMAT(" (marked row %d of %d)", a->series_number, a->series_count));
     if (a->state == ACTION_PREVIEW) {
         add_preview(&l, a);
     } else if (a->state == ACTION_OUTCOME) {
@@ -268,7 +287,8 @@ int action_panel_lines(const struct action_panel *p, const struct action *a,
 
 int action_row_count(const struct action *a)
 {
-    return a->state == ACTION_PREVIEW || action_lists_results(a) ? action_listed_count(a) : 0;
+    bool has_preview = a->state == ACTION_PREVIEW && !is_checking_rights(a);
+    return has_preview || action_lists_results(a) ? action_listed_count(a) : 0;
 }
 
 static bool close_action(struct action_panel *p, struct action *a)
@@ -316,8 +336,9 @@ static bool preview_key(struct action_panel *p, struct action *a, int key, int64
     }
     /* The operator may start to type a name or password too early. If that closed the dialog, the
      * remaining letters would act as keys in the view behind it. */
-    if ((needs_name(a) || a->spec.needs_password) && (key != 'y' || !p->drawn) &&
-        key != KEY_CODE_ESCAPE && key != KEY_CTRL('c')) {
+    bool ignores_key = is_checking_rights(a) ||
+                       ((needs_name(a) || a->spec.needs_password) && (key != 'y' || !p->drawn));
+    if (ignores_key && key != KEY_CODE_ESCAPE && key != KEY_CTRL('c')) {
         return true;
     }
     if (key != 'y' || !p->drawn || !a->plan.possible) {
@@ -418,7 +439,7 @@ bool action_panel_key(struct action_panel *p, struct action *a, int key, int64_t
 void action_panel_mark_drawn(struct action_panel *p, const struct action *a, bool whole, int rows)
 {
     int count = action_row_count(a);
-    p->drawn = whole;
+    p->drawn = whole && !is_checking_rights(a);
     if (!whole || count == 0) {
         return;
     }

@@ -15,6 +15,8 @@ bool action_dialog_is_forbidden(struct ui *ui);
  * selected one is used. */
 void action_dialog_run_command(struct ui *ui, const struct command *c,
                                struct action_arguments arguments);
+/* Returns true if the command's action makes one plan for all marked rows. */
+bool action_dialog_takes_selection(const struct command *c);
 /* Its three steps, for a command that selects its objects in another way. The first shows the error
  * and returns false if actions are disabled or the arguments are invalid. The second copies the
  * marked rows to `spec`. The last takes ownership of the contents of `spec`. */

@@ -2,6 +2,7 @@
 #include "console/core/term/filter.h"
 #include "console/core/ui/commands.h"
 #include "console/core/ui/menu.h"
+#include "console/core/ui/series.h"
 #include "console/core/ui/ui_internal.h"
 
 /* Clears the message line on a key press. The result of a background admin action is an exception:
@@ -130,12 +131,12 @@ static void prompt_input(struct ui *ui, int key)
             UI_WARN(ui, "%s", why.text);
         } else if (event == PROMPT_ACCEPTED && v->table.filter[0] != '\0' &&
                    v->table.shown_count > 1 && ui->message[0] == '\0' &&
-                   object_is_changed_in_bulk(v->ops->rows)) {
+                   (object_is_changed_in_bulk(v->ops->rows) || v->ops->rows == &object_partition)) {
             UI_INFORM(ui, "Ctrl+A marks these %s rows, to change them together",
                       TEXT_COUNT(v->table.shown_count));
         }
     } else if (event == PROMPT_ACCEPTED) {
-        command_run(ui, ui->prompt.text);
+        series_run_line(ui, ui->prompt.text);
     }
 }
 
@@ -274,7 +275,7 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
         /* A key that closes the dialog still opens its prompt or menu. Otherwise the text typed
          * next would trigger keyboard shortcuts. */
         bool starts_text = key == ':' || key == '/' || keys_lookup(key) == INPUT_MENU;
-        action_dialog_handle_key(ui, key);
+        series_handle_dialog_key(ui, key);
         if (action_panel_is_open(&ui->panel, &ui->action) || !starts_text) {
             return;
         }

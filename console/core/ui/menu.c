@@ -2,10 +2,11 @@
  * frame, because each poll replaces the objects. */
 #include "console/core/ui/menu.h"
 
-#include "console/core/engine/marked.h"
+#include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/term/panel.h"
 #include "console/core/ui/commands.h"
+#include "console/core/ui/series.h"
 #include "console/core/ui/ui_internal.h"
 
 enum { MAX_ENTRIES = 64 };
@@ -13,7 +14,8 @@ enum { MAX_ENTRIES = 64 };
 struct entry {
     const struct row_action *action;
     struct object object;
-    enum input input; /* INPUT_NONE if an earlier entry has the action's key. */
+    enum object_role role;
+    enum input input; /* INPUT_NONE if another entry has the action's key. */
 };
 
 struct entries {
@@ -31,10 +33,71 @@ static bool applies_to(const struct row_action *a, const struct object_kind *kin
     return false;
 }
 
+static bool opens_prompt(const struct row_action *a)
+{
+    return a->line != NULL && (ends_with(a->line, " ") || ends_with(a->line, "="));
+}
+
+static bool needs_row(const struct row_action *a)
+{
+    return a->line == NULL || a->takes_marks || strchr(a->line, '{') != NULL;
+}
+
+/* Returns true if `row` is one of the entry's marked rows, and then sets its object. */
+static bool is_marked_object(const struct entry *e, const struct row *row, struct object *out)
+{
+    if (!object_includes_row(&e->object, row)) {
+        return false;
+    }
+    *out = object_of_row(e->object.view, row);
+    return out->kind == e->object.kind;
+}
+
+/* Returns why the state of the entry's objects leaves it nothing to do, or NULL. */
+static const char *find_state_obstacle(const struct entry *e)
+{
+    const struct row_action *a = e->action;
+    const struct object *o = &e->object;
+    if (o->kind != &object_screen && o->view->model == NULL && o->view->ops->parts != 0) {
+        return "the cluster has not responded yet";
+    }
+    if (needs_row(a) && o->mark_count <= 1 && o->name == NULL) {
+        return "no row is selected";
+    }
+    if (a->find_obstacle == NULL || o->mark_count <= 1 || !needs_row(a)) {
+        return a->find_obstacle != NULL ? a->find_obstacle(o) : NULL;
+    }
+    const char *obstacle = "no row is selected";
+    const struct table *t = &o->view->table;
+    for (size_t i = 0; i < t->row_count && obstacle != NULL; i++) {
+        struct object one;
+        obstacle = is_marked_object(e, &t->rows[i], &one) ? a->find_obstacle(&one) : obstacle;
+    }
+    return obstacle;
+}
+
+/* `holders` has the entry that has each key so far, or NULL. */
+static void assign_key(struct entry *e, struct entry *holders[INPUT_COUNT])
+{
+    struct entry **holder = &holders[e->action->input];
+    if (e->action->input == INPUT_NONE) {
+        return;
+    }
+    if (*holder != NULL && (*holder)->role == e->role && find_state_obstacle(*holder) != NULL &&
+        find_state_obstacle(e) == NULL) {
+        (*holder)->input = INPUT_NONE;
+        *holder = NULL;
+    }
+    if (*holder == NULL) {
+        e->input = e->action->input;
+        *holder = e;
+    }
+}
+
 /* Lists the entries that the key may run, or all of them if it is INPUT_NONE. */
 static void list_entries(const struct view *v, enum input key, struct entries *out)
 {
-    bool is_taken[INPUT_COUNT] = {false};
+    struct entry *holders[INPUT_COUNT] = {};
     out->count = 0;
     for (enum object_role role = 0; role < OBJECT_ROLE_COUNT; role++) {
         struct object o = object_selected(v, role);
@@ -45,35 +108,46 @@ static void list_entries(const struct view *v, enum input key, struct entries *o
                 !ARRAY_ANY(e, out->items, out->count, e->action == a) &&
                 !(a->needs_barnabas && model_has_only_kafka_apis(v->model))) {
                 ASSERT(out->count < MAX_ENTRIES);
-                out->items[out->count++] =
-                    (struct entry){a, o, is_taken[a->input] ? INPUT_NONE : a->input};
-                is_taken[a->input] = true;
+                out->items[out->count] = (struct entry){a, o, role, INPUT_NONE};
+                assign_key(&out->items[out->count++], holders);
             }
         }
     }
+}
+
+/* Returns true if the entry's command can be applied to each marked row in turn. A prompt can stand
+ * for the rows only by {id}. */
+static bool suits_series(const struct row_action *a, const struct command *c)
+{
+    return c != NULL && command_is_action(c) && a->run == NULL &&
+           (!opens_prompt(a) || (a->format == NULL && strstr(a->line, "{n") == NULL));
+}
+
+static const char *find_missing_right(const struct model *m, const struct command *c)
+{
+    enum acl_operation needed = c != NULL && c->action != NULL ? c->action->rights.on_cluster : 0;
+    if (m == NULL || !rights_lack_on_cluster(m, needed)) {
+        return NULL;
+    }
+    return needed == ACL_ALTER ? "needs Alter on the cluster" : "needs AlterConfigs on the cluster";
 }
 
 /* Returns why the entry is unavailable, or NULL. */
 static const char *find_obstacle(const struct ui *ui, const struct entry *e)
 {
     const struct row_action *a = e->action;
-    const struct object *o = &e->object;
     const struct command *c = command_of_line(ui, a->line);
     bool writes = c != NULL && (command_is_action(c) || c->access == COMMAND_WRITES);
-    bool needs_row = a->line == NULL || a->takes_marks || strchr(a->line, '{') != NULL;
     if (writes && action_dialog_find_obstacle(ui) != NULL) {
         return action_dialog_find_obstacle(ui);
     }
-    if (o->kind != &object_screen && o->view->model == NULL && o->view->ops->parts != 0) {
-        return "the cluster has not responded yet";
+    if (find_missing_right(ui->model, c) != NULL) {
+        return find_missing_right(ui->model, c);
     }
-    if (needs_row && o->mark_count > 1 && !a->takes_marks) {
-        return "several rows are marked; U unmarks them";
+    if (needs_row(a) && e->object.mark_count > 1 && !a->takes_marks && !suits_series(a, c)) {
+        return "takes one row; U unmarks the rows";
     }
-    if (needs_row && o->mark_count <= 1 && o->name == NULL) {
-        return "no row is selected";
-    }
-    return a->find_obstacle != NULL ? a->find_obstacle(o) : NULL;
+    return find_state_obstacle(e);
 }
 
 static const char *fill_placeholder(struct arena *arena, const char *at, const struct object *o)
@@ -81,13 +155,7 @@ static const char *fill_placeholder(struct arena *arena, const char *at, const s
     if (starts_with(at, "{number}")) {
         return o->number < 0 ? "" : arena_printf(arena, "%d", (int)o->number);
     }
-    if (o->kind->format_argument != NULL) {
-        return o->kind->format_argument(arena, o->name);
-    }
-    if (o->name == NULL && !starts_with(at, "{names}")) {
-        return MARKED_ARGUMENT;
-    }
-    if (o->name == NULL) {
+    if (o->name == NULL && starts_with(at, "{names}")) {
         const char *names = "";
         FOR_EACH(row, o->view->table.rows, o->view->table.row_count) {
             if (object_includes_row(o, row) && strlen(names) < PROMPT_MAX_BYTES) {
@@ -97,8 +165,10 @@ static const char *fill_placeholder(struct arena *arena, const char *at, const s
         return names;
     }
     ASSERT(starts_with(at, "{id}") || starts_with(at, "{name"));
-    const char *word = starts_with(at, "{id}") ? object_spell(arena, o) : o->name;
-    return word[0] == '\0' ? "''" : command_quote(arena, word);
+    if (o->name == NULL || starts_with(at, "{id}") || o->kind->format_argument != NULL) {
+        return row_actions_format_id(arena, o);
+    }
+    return o->name[0] == '\0' ? "''" : command_quote(arena, o->name);
 }
 
 static const char *fill_line(struct arena *arena, const struct entry *e)
@@ -110,11 +180,6 @@ static const char *fill_line(struct arena *arena, const struct entry *e)
                             fill_placeholder(arena, at, &e->object));
     }
     return arena_printf(arena, "%s%s", line, rest);
-}
-
-static bool opens_prompt(const struct row_action *a)
-{
-    return a->line != NULL && (ends_with(a->line, " ") || ends_with(a->line, "="));
 }
 
 /* Only the entry selects a form. A group that is named --members must not. */
@@ -145,25 +210,57 @@ static const char *remove_name(struct arena *arena, const struct command *c, con
     return arena_printf(arena, "%.*s%s", (int)(at - line), line, at + 1 + strlen(option));
 }
 
-static void run_line(struct ui *ui, const struct entry *e)
+/* Returns the entry's command line, or NULL after a warning. */
+static const char *format_line(struct ui *ui, const struct entry *e, struct arena *arena)
 {
-    LOCAL_ARENA(arena);
     const struct row_action *a = e->action;
-    const char *line = a->format != NULL ? a->format(&arena, &e->object) : fill_line(&arena, e);
+    const char *line = a->format != NULL ? a->format(arena, &e->object) : fill_line(arena, e);
     const struct command *c = find_entry_command(ui, a, line);
-    const char *arguments = remove_name(&arena, c, line);
+    const char *arguments = remove_name(arena, c, line);
     /* Clients choose names, and a name must not pass for an option. */
     bool takes_options = command_is_action(c) || command_next_form(c) != NULL;
     if (takes_options && (strstr(arguments, " -") != NULL || strstr(arguments, " '-") != NULL)) {
-        line = arena_printf(&arena, "%s --%s", c->name, arguments);
+        line = arena_printf(arena, "%s --%s", c->name, arguments);
     }
     if (strlen(line) >= PROMPT_MAX_BYTES) {
         /* A shortened name could match another object. */
         UI_WARN(ui, "the command would be too long; run barnabas %s in a shell", c->name);
-    } else if (opens_prompt(a)) {
-        command_open_prompt(ui, line);
-    } else {
-        command_run(ui, line);
+        return NULL;
+    }
+    return line;
+}
+
+/* Leaves out the marked rows for which the entry has nothing to do. */
+static void run_for_each_row(struct ui *ui, const struct entry *e)
+{
+    LOCAL_ARENA(arena);
+    const char **lines = NULL;
+    int count = 0;
+    const struct table *t = &e->object.view->table;
+    FOR_EACH(row, t->rows, t->row_count) {
+        struct entry one = *e;
+        if (is_marked_object(e, row, &one.object) && find_state_obstacle(&one) == NULL) {
+            const char *line = format_line(ui, &one, &arena);
+            if (line == NULL) {
+                return;
+            }
+            *ARENA_PUSH(&arena, lines, count) = line;
+        }
+    }
+    series_start(ui, lines, count);
+}
+
+static void run_line(struct ui *ui, const struct entry *e)
+{
+    LOCAL_ARENA(arena);
+    const struct row_action *a = e->action;
+    if (e->object.mark_count > 1 && needs_row(a) && !a->takes_marks && !opens_prompt(a)) {
+        run_for_each_row(ui, e);
+        return;
+    }
+    const char *line = format_line(ui, e, &arena);
+    if (line != NULL) {
+        (opens_prompt(a) ? command_open_prompt : command_run)(ui, line);
     }
 }
 
@@ -234,7 +331,8 @@ const char *menu_key_hint(const struct ui *ui, const struct key_binding *key)
     if (key->input == INPUT_FILTER && v->ops->filter_hint != NULL) {
         return v->ops->filter_hint;
     }
-    return e.action != NULL ? text_or(e.action->hint, key->label) : key->label;
+    const char *hint = e.action != NULL ? text_or(e.action->hint, key->label) : key->label;
+    return hint[0] != '\0' ? hint : NULL;
 }
 
 static bool is_shortcut(const struct entry *e, const char *filter)

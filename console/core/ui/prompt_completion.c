@@ -197,8 +197,10 @@ static bool omits_target(const struct ui *ui, const struct command_words *w)
         return object_find(v, &object_group).name != NULL &&
                model_find_group(v->model, first) == NULL;
     }
-    return starts_with(synopsis, "TOPIC-PARTITION BROKER") &&
-           object_find(v, &object_partition).name != NULL && strpbrk(first, ":-") == NULL;
+    return (starts_with(synopsis, "TOPIC-PARTITION BROKER") ||
+            starts_with(synopsis, "TOPIC[-PARTITION] BROKER")) &&
+           object_find(v, &object_partition).name != NULL && strpbrk(first, ":-[") == NULL &&
+           model_find_topic(v->model, first) == NULL;
 }
 
 static void complete_argument(const struct ui *ui, struct prompt_choices *choices)

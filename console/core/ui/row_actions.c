@@ -1,5 +1,6 @@
 #include "console/core/ui/row_actions.h"
 
+#include "console/core/engine/marked.h"
 #include "console/core/feature.h"
 #include "console/core/position.h"
 #include "console/core/ui/commands.h"
@@ -21,7 +22,9 @@ static void mark_shown(struct ui *ui, UNUSED const struct object *o)
         row_selection_set(&t->marks, t->rows[*index].id.name, t->rows[*index].id.number, true);
     }
     UI_INFORM(ui, "press a for the actions on the marked rows%s, or U to unmark",
-              object_is_changed_in_bulk(ui_view(ui)->ops->rows) ? ", Ctrl+D to delete" : "");
+              object_is_changed_in_bulk(ui_view(ui)->ops->rows) ? ", Ctrl+D to delete"
+              : ui_view(ui)->ops->rows == &object_partition     ? ", L to move leaders"
+                                                                : "");
 }
 
 static void mark_range(struct ui *ui, UNUSED const struct object *o)
@@ -75,6 +78,18 @@ const struct row_action *row_actions_all()
         }
     }
     return all;
+}
+
+const char *row_actions_format_id(struct arena *arena, const struct object *o)
+{
+    if (o->name == NULL) {
+        return MARKED_ARGUMENT;
+    }
+    if (o->kind->format_argument != NULL) {
+        return o->kind->format_argument(arena, o->name);
+    }
+    const char *word = object_spell(arena, o);
+    return word[0] == '\0' ? "''" : command_quote(arena, word);
 }
 
 const char *row_actions_append_value(struct arena *arena, const char *line, const char *value)

@@ -346,7 +346,7 @@ static const struct view_hint *special_hints(const struct ui *ui)
         return sort;
     }
     if (ui->picker != NULL) {
-        return picker;
+        return ui->picker->hints != NULL ? ui->picker->hints : picker;
     }
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;

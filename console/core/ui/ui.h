@@ -30,6 +30,7 @@ enum {
 struct picker {
     void (*handle_key)(struct ui *ui, int key);
     int (*draw)(struct ui *ui, struct screen *s, struct area body); /* Returns the rows used. */
+    const struct view_hint *hints; /* For the bottom line. Default: those of a list of choices. */
 };
 
 /* Work that needs the terminal for another program, while the event loop keeps running. */

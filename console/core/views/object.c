@@ -34,23 +34,33 @@ static enum object_number number_of(const struct object_kind *kind)
     return kind != NULL ? kind->number : NUMBER_NOWHERE;
 }
 
+static const struct object_kind *kind_of_rows(const struct view *v)
+{
+    return v->scope.section != NULL ? v->scope.section->rows : v->ops->rows;
+}
+
+struct object object_of_row(const struct view *v, const struct row *row)
+{
+    struct object o = {kind_of_rows(v), row->id.name, row->id.number, .view = v, .row = row};
+    if (v->ops->identify_row != NULL) {
+        v->ops->identify_row(&o);
+    }
+    return o;
+}
+
 static struct object select_row(const struct view *v)
 {
     const struct table *t = &v->table;
-    const struct object_kind *kind =
-        v->scope.section != NULL ? v->scope.section->rows : v->ops->rows;
-    struct object o = {kind, .view = v, .mark_count = row_selection_count(&t->marks)};
-    o.row = o.mark_count > 0 || t->selection_lost ? NULL : table_selected(t);
-    for (size_t i = 0; o.mark_count == 1 && o.row == NULL && i < t->row_count; i++) {
-        o.row = object_includes_row(&o, &t->rows[i]) ? &t->rows[i] : NULL;
+    size_t mark_count = row_selection_count(&t->marks);
+    struct object o = {kind_of_rows(v), .view = v};
+    const struct row *row = mark_count > 0 || t->selection_lost ? NULL : table_selected(t);
+    for (size_t i = 0; mark_count == 1 && row == NULL && i < t->row_count; i++) {
+        row = object_includes_row(&o, &t->rows[i]) ? &t->rows[i] : NULL;
     }
-    if (o.row != NULL) {
-        o.name = o.row->id.name;
-        o.number = o.row->id.number;
-        if (v->ops->identify_row != NULL) {
-            v->ops->identify_row(&o);
-        }
+    if (row != NULL) {
+        o = object_of_row(v, row);
     }
+    o.mark_count = mark_count;
     return o;
 }
 

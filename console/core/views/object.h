@@ -45,6 +45,8 @@ enum object_role { OBJECT_OF_ROW, OBJECT_OF_VIEW, OBJECT_OF_SCREEN, OBJECT_ROLE_
 /* The object of the row is that of the one marked row, or else of the row under the cursor, unless
  * that row has disappeared since the last key press. */
 struct object object_selected(const struct view *v, enum object_role role);
+/* Returns the object of one row of the view, as if no row were marked. */
+struct object object_of_row(const struct view *v, const struct row *row);
 /* Returns the row's object if it is of this kind, else the view's, else one without a kind. */
 struct object object_find(const struct view *v, const struct object_kind *kind);
 /* Returns true for topics and groups, whose marked rows one command can change or delete. */

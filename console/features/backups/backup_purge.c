@@ -247,6 +247,7 @@ const struct action_ops action_backup_purge = {
     .parameters = parameters,
     .reads.query = query_points,
     .reads.store = true,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_purge,
     .preview.row = format_purged,
     .send = send_purge,

@@ -351,6 +351,7 @@ static const struct action_ops hand_off = {
     .outcome.done = evacuation_format_success,
     .outcome.failed = "Evacuation failed",
     EVACUATION_OPS,
+    .rights.on_cluster = ACL_ALTER,
 };
 
 const struct action_ops action_return_leaders = {
@@ -359,6 +360,7 @@ const struct action_ops action_return_leaders = {
     .outcome.done = format_returned,
     .outcome.failed = "Returning the leaders failed",
     EVACUATION_OPS,
+    .rights.on_cluster = ACL_ALTER,
 };
 
 bool evacuation_is_possible(const struct action_spec *spec, const struct model *m)

@@ -1,10 +1,12 @@
 #include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
+#include "console/core/snapshot/healing.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/brokers/screens.h"
+#include "console/features/partitions/partitions.h"
 
 static const struct command commands[] = {
     {"cluster describe --links", "",
@@ -15,7 +17,7 @@ static const struct command commands[] = {
     {"broker list --dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
     {"broker evacuate", .help = "move leadership off a broker without moving data",
      .action = &action_evacuate, .options = COMMAND_SAVE_OPTIONS " force", .example = "2",
-     .common = "move the leaders off a broker, for maintenance", .position = 90},
+     .position = 90},
     {"broker evacuate --no-maintenance", "BROKER [FOLLOWER]",
      "move leadership off a broker that is still to be rebuilt if it fails. With FOLLOWER, give "
      "only the partitions with that follower another preferred leader",
@@ -39,10 +41,48 @@ static const char *require_stopped(const struct object *o)
                                                                      : NULL;
 }
 
+static const struct model_broker *find_broker(const struct object *o)
+{
+    return model_find_broker(o->view->model, (int32_t)o->number);
+}
+
+static const char *require_leaders(const struct object *o)
+{
+    const struct model *m = o->view->model;
+    const struct model_broker *b = find_broker(o);
+    if (b == NULL || b->replicas == 0) {
+        return "it has no replicas";
+    }
+    /* Where the controller cannot evacuate, only the order of the replicas shows an evacuation. */
+    bool is_reordered = b->leader_roles == 0 && (b->idle || model_is_in_maintenance(m, b->id));
+    return model_is_evacuated(m, b->id) || is_reordered ? "it is evacuated" : NULL;
+}
+
+static const char *require_evacuation(const struct object *o)
+{
+    const struct model *m = o->view->model;
+    const struct model_broker *b = find_broker(o);
+    if (b != NULL && (model_is_in_maintenance(m, b->id) || model_is_evacuated(m, b->id))) {
+        return NULL;
+    }
+    return b == NULL || b->replicas == 0 ? "it has no replicas" : NULL;
+}
+
+static const char *require_running(const struct object *o)
+{
+    const struct model *m = o->view->model;
+    return !model_broker_is_alive(m, (int32_t)o->number) ? "the broker is down"
+           : m->topic_count == 0                         ? "the cluster has no topics"
+                                                         : NULL;
+}
+
 static const struct row_action menu[] = {
-    {KINDS(&object_broker), "evacuate: move its leaders off it", "broker evacuate {id}",
-     INPUT_PICK_LEADER, .hint = "evacuate", .position = 40},
-    {KINDS(&object_broker), "return its leaders", .line = "broker return-leaders {id}"},
+    {KINDS(&object_broker, &object_broker_pair), "evacuate: move its leaders off it",
+     "broker evacuate {number}", INPUT_PICK_LEADER, .find_obstacle = require_leaders,
+     .hint = "evacuate", .position = 40},
+    {KINDS(&object_broker, &object_broker_pair), "return its leaders",
+     "broker return-leaders {number}", INPUT_PICK_LEADER, .find_obstacle = require_evacuation,
+     .hint = "return leaders"},
 
     {KINDS(&object_directory), "move all replicas out", "broker drain {number} --dir {name}",
      .input = INPUT_MOVE, .position = 660},
@@ -50,12 +90,10 @@ static const struct row_action menu[] = {
      .line = "broker cordon {number} {name}"},
     {KINDS(&object_directory), "uncordon", .line = "broker uncordon {number} {name}"},
 
-    {KINDS(&object_broker), "begin maintenance", "broker evacuate --mark-only {id}",
-     .needs_barnabas = true, .position = 830},
-    {KINDS(&object_broker), "end maintenance", "broker return-leaders --mark-only {id}",
-     .needs_barnabas = true},
-    {KINDS(&object_broker), "drain: move all replicas off it", .line = "broker drain {id}"},
-    {KINDS(&object_broker), "fill: move replicas to it", .line = "broker fill {id}"},
+    {KINDS(&object_broker), "drain: move all replicas off it", .line = "broker drain {id}",
+     .position = 830},
+    {KINDS(&object_broker), "fill: move replicas to it", "broker fill {id}", INPUT_PICK_LEADER,
+     .find_obstacle = require_running, .hint = "fill"},
     {KINDS(&object_broker), "unregister", "broker unregister {id}", .input = INPUT_DELETE,
      .find_obstacle = require_stopped, .hint = "unregister"},
 

@@ -132,8 +132,9 @@ static const struct row_action menu[] = {
     {KINDS(&object_group), "show the topology", "group describe --topology {id}",
      .find_obstacle = require_topology},
 
-    {KINDS(&object_group), "mute its problems", .line = "group mute {id}", .position = 550},
-    {KINDS(&object_group), "unmute its problems", .line = "group unmute {id}"},
+    {KINDS(&object_group), "mute its problems", .line = "group mute {id}", .takes_marks = true,
+     .position = 550},
+    {KINDS(&object_group), "unmute its problems", .line = "group unmute {id}", .takes_marks = true},
     {KINDS(&object_group), "edit a setting", "group alter {id} ", .input = INPUT_EDIT,
      .takes_marks = true},
     {KINDS(&object_group), "create a share group", .line = "group reset --create-share "},

@@ -95,6 +95,7 @@ const struct action_ops action_group_delete = {
     .resolve = resolve_deletion,
     .reads.poll_scope = action_poll_group,
     ACTION_READS_GROUP,
+    .rights.on_groups = ACL_DELETE,
     .plan = plan_deletion,
     .preview.kafka_command = kafka_command,
     .preview.confirm_hint = "y: delete",

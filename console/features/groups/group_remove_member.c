@@ -118,6 +118,7 @@ const struct action_ops action_group_remove_member = {
     .arguments = {action_spec_set_group, set_member},
     .reads.poll_scope = action_poll_group,
     ACTION_READS_GROUP,
+    .rights.on_groups = ACL_READ,
     .plan = plan_removal,
     .preview.row = format_row,
     .preview.confirm_hint = "y: remove",

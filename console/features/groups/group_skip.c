@@ -502,6 +502,7 @@ const struct action_ops action_group_skip = {
     .reads.query = query,
     ACTION_READS_GROUP,
     .reads.extra_timeout_ms = READ_TIMEOUT_MS,
+    .rights = {.on_topics = ACL_READ, .on_groups = ACL_READ},
     .plan = plan_skip,
     .preview.row = reset_offsets_format_row,
     .send = send_step,

@@ -1,3 +1,4 @@
+#include "console/core/engine/marked.h"
 #include "console/features/groups/commands.h"
 
 #include "console/base/json_strings.h"
@@ -115,6 +116,27 @@ void mute_group_prompt_unmute(struct ui *ui, const struct command_call *call)
     request_mute(ui, call, false);
 }
 
+/* Stops at the first group that fails. Returns true if there is none. */
+static bool save_marked(struct ui *ui, bool mutes, char message[TEXT_MAX])
+{
+    const struct view *v = ui_view(ui);
+    struct object marked = object_selected(v, OBJECT_OF_ROW);
+    int count = 0;
+    FOR_EACH(row, v->table.rows, v->table.row_count) {
+        message[0] = '\0';
+        if (object_includes_row(&marked, row)) {
+            if (set_muted(ui->model, row->id.name, mutes, message) != SAVED) {
+                return false;
+            }
+            count++;
+        }
+    }
+    text_format(message, "%d groups are %s", count,
+                mutes ? "muted: they stay listed, but their problems are not reported"
+                      : "not muted");
+    return true;
+}
+
 static void save_request(UNUSED void *state, struct task_host *host)
 {
     struct ui *ui = host->ui;
@@ -123,7 +145,11 @@ static void save_request(UNUSED void *state, struct task_host *host)
     if (r->group[0] == '\0') {
         return;
     }
-    bool saved = set_muted(ui->model, r->group, r->mutes, message) == SAVED;
+    struct object selected = object_selected(ui_view(ui), OBJECT_OF_ROW);
+    bool names_marks = str_equal(r->group, MARKED_ARGUMENT) && selected.kind == &object_group &&
+                       selected.mark_count > 1;
+    bool saved = names_marks ? save_marked(ui, r->mutes, message)
+                             : set_muted(ui->model, r->group, r->mutes, message) == SAVED;
     ui_set_message(ui, saved ? STYLE_NORMAL : STYLE_WARNING, "%s", TEXT_SAFE(message));
     ui->refresh = ui->refresh || saved;
     r->group[0] = '\0';

@@ -8,6 +8,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/undo.h"
+#include "console/features/groups/group_rights.h"
 #include "console/features/groups/kinds.h"
 #include "console/features/groups/offsets_csv.h"
 #include "console/features/groups/reset_offsets.h"
@@ -281,6 +282,7 @@ const struct action_ops action_reset_groups = {
     .reads.poll_scope = poll_scope,
     .reads.is_fresh = is_fresh,
     .reads.awaited_node = "the group coordinators",
+    .rights.list = group_rights_list_offsets,
     .plan = plan_resets,
     .preview.kafka_command = kafka_command,
     .send = send_requests,

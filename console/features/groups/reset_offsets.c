@@ -24,6 +24,7 @@
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/topology.h"
 #include "console/features/groups/committed_offsets.h"
+#include "console/features/groups/group_rights.h"
 #include "console/features/groups/kinds.h"
 
 /* The data of a plan. */
@@ -819,6 +820,7 @@ const struct action_ops action_reset = {
     RESET_OFFSETS_ARGUMENTS,
     .resolve = resolve,
     .reads.poll_scope = poll_scope,
+    .rights.list = group_rights_list_offsets,
     .plan = plan_reset,
     ACTION_READS_GROUP,
     .preview.kafka_command = kafka_command,

@@ -327,6 +327,25 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return rest.already_applied;
 }
 
+static void list_rights(struct right_list *out, const struct action_plan *plan,
+                        UNUSED const struct action_spec *spec)
+{
+    FOR_EACH(row, plan->rows, plan->change_count) {
+        const struct apply_row *data = row->data;
+        if (data->topic == NULL || data->topic[0] == '\0' || data->step == APPLY_MOVE_REPLICAS) {
+            bool is_config = data->change.key != NULL || data->step == APPLY_SET_QUOTAS ||
+                             data->step == APPLY_DELETE_QUOTAS;
+            rights_add(out, ACL_CLUSTER, NULL, is_config ? ACL_ALTER_CONFIGS : ACL_ALTER);
+        } else {
+            rights_add(out, ACL_TOPIC, data->topic,
+                       data->step == APPLY_CREATE_TOPICS    ? ACL_CREATE
+                       : data->step == APPLY_DELETE_TOPICS  ? ACL_DELETE
+                       : data->step == APPLY_ADD_PARTITIONS ? ACL_ALTER
+                                                            : ACL_ALTER_CONFIGS);
+        }
+    }
+}
+
 const struct action_ops action_apply = {
     .name = "apply",
     .parameters = parameters,
@@ -334,6 +353,7 @@ const struct action_ops action_apply = {
     .reads.poll_scope = poll_scope,
     .reads.query = query,
     .reads.is_fresh = is_fresh,
+    .rights.list = list_rights,
     .plan = apply_plan,
     .preview.row = format_row,
     .send = apply_send,

@@ -633,6 +633,7 @@ static const char *advise(enum kafka_error code)
     .preview.row_json = encode_row, .preview.kafka_command = format_kafka_command,                 \
     .send = send_request, .can_validate = true, .advance = await_leaders, .verify = verify,        \
     .outcome.done = announce, .outcome.api = "IncrementalAlterConfigs", .outcome.advice = advise,  \
+    .rights.on_topics = ACL_ALTER_CONFIGS,                                                         \
     .replay.irreversible = "a promoted topic cannot become a mirror topic again"
 
 const struct action_ops action_mirror_failover = {

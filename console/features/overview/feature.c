@@ -53,7 +53,7 @@ static const struct command commands[] = {
      "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
      .run = health_check_run, .parameters = cluster_check_parameters,
      .prepare = health_check_prepare_cluster, .is_check = true, .example = "--wait --timeout 5m",
-     .common = "print the cluster's health, and the causes of its problems", .position = 10},
+     .common = "print the cluster's health, and the causes of problems", .position = 10},
     {"cluster describe", "", "show the cluster's health and totals", .view = &view_overview,
      .position = 30},
     {"cluster describe --events", "", "list what the nodes have recorded, grouped into incidents",

@@ -145,6 +145,7 @@ const struct action_ops action_acknowledge_losses = {
     .name = "acknowledge-losses",
     .reads.poll_scope = poll_history,
     .reads.query = query,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_acknowledgement,
     .preview.row = format_row,
     .preview.confirm_hint = "y: acknowledge",

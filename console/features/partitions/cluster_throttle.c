@@ -194,6 +194,7 @@ const struct action_ops action_throttle = {
     .arguments = {set_rate},
     .reads.needs = {.parts = 1u << MODEL_SETTINGS, .broker_settings = true},
     .reads.is_fresh = is_fresh,
+    .rights.on_cluster = ACL_ALTER_CONFIGS,
     .plan = plan_throttle,
     .amend = amend,
     .preview.row = format_row,

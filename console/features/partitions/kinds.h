@@ -20,9 +20,18 @@ extern const struct action_ops action_throttle;
 extern const struct action_ops action_elect_file;
 extern const struct action_ops action_unclean_file;
 
+/* move_leaders.c */
+extern const struct action_ops action_move_leaders_to;
+extern const struct action_ops action_move_leaders_off;
+extern const struct action_ops action_spread_leaders;
+/* Like the first, but "orders-3" is a partition even if a topic has that name. */
+extern const struct action_ops action_elect_to;
+
 /* partition_elect.c */
 extern const struct action_ops action_elect_one;
 extern const struct action_ops action_elect;
+/* Returns why the partition's first replica cannot be elected now, or NULL. */
+const char *partition_elect_find_obstacle(const struct model *m, const struct model_partition *p);
 
 /* partition_elect_unclean.c */
 extern const struct action_ops action_unclean;
@@ -36,6 +45,10 @@ extern const struct action_ops action_empty_dir;
 
 /* partition_reassign.c */
 extern const struct action_ops action_reassign;
+
+/* reassign_selection.c; their data is that of action_reassign. */
+extern const struct action_ops action_reassign_selection;
+extern const struct action_ops action_cancel_selection;
 
 /* reassignment_file.c */
 extern const struct action_ops action_reassign_verify;

@@ -1,4 +1,5 @@
-/* The picker for a partition's new leader. A choice opens the preview of `partition elect --to`. */
+/* The picker for a partition's new leader. A choice opens the preview of `partition move-leader`.
+ */
 
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/ui/commands.h"
@@ -43,10 +44,10 @@ static void move_cursor(struct ui *ui, const struct model_partition *p, int step
 static void choose(struct ui *ui, int32_t broker)
 {
     const char *words[] = {
-        TEXT_FORMAT("%s-%d", choice_of(ui)->topic, (int)choice_of(ui)->partition),
+        TEXT_FORMAT("%s:%d", choice_of(ui)->topic, (int)choice_of(ui)->partition),
         TEXT_NUMBER(broker)};
     ui->picker = NULL;
-    action_dialog_run_command(ui, command_named(ui->grammar, "partition elect --to"),
+    action_dialog_run_command(ui, command_named(ui->grammar, "partition move-leader --to"),
                               (struct action_arguments){words, .count = 2});
 }
 
@@ -77,7 +78,7 @@ static int draw(struct ui *ui, struct screen *s, struct area body)
 
 void leader_picker_open(struct ui *ui, const struct object *o)
 {
-    static const struct picker picker = {handle_key, draw};
+    static const struct picker picker = {handle_key, .draw = draw};
     struct choice *choice = choice_of(ui);
     snprintf(choice->topic, sizeof choice->topic, "%s", o->name);
     choice->partition = (int32_t)o->number;

@@ -2,6 +2,7 @@
  * or the whole cluster. Partitions whose preferred leader is unavailable are skipped. */
 
 #include "console/core/engine/kafka_command.h"
+#include "console/core/engine/marked.h"
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/links.h"
@@ -15,6 +16,15 @@ static bool is_passed_over(const struct model *m, const struct model_partition *
     const struct model_replica *leader = model_find_replica(p, p->leader);
     return leader_choice_rank(m, p, p->replicas) == LEADER_EVACUATED && leader != NULL &&
            leader_choice_rank(m, p, leader) < LEADER_EVACUATED;
+}
+
+const char *partition_elect_find_obstacle(const struct model *m, const struct model_partition *p)
+{
+    ASSERT(p->replica_count > 0);
+    return !model_broker_is_alive(m, p->replicas[0].broker) ? "the preferred leader is down"
+           : !p->replicas[0].in_sync                        ? "preferred leader is not in sync"
+           : is_passed_over(m, p)                           ? "preferred leader is evacuated"
+                                                            : NULL;
 }
 
 static void validate(struct action_plan *plan, const struct model *m,
@@ -231,8 +241,9 @@ static void kafka_command(const struct action *a, struct bytes *out)
     .preview.confirm_hint = "y: elect", .outcome.failed = "Election failed",                       \
     .outcome.unknown =                                                                             \
         "The election may have succeeded and will not be retried. Check the current leader.",      \
-    .reads.needs.broken_links = true, .outcome.advice = action_elect_advice,                       \
-    .replay.resume = partition_replay_begin, .replay.undo = partition_replay_begin
+    .rights.on_cluster = ACL_ALTER, .reads.needs.broken_links = true,                              \
+    .outcome.advice = action_elect_advice, .replay.resume = partition_replay_begin,                \
+    .replay.undo = partition_replay_begin
 
 const struct action_ops action_elect_one = {
     .name = "elect",
@@ -259,6 +270,9 @@ static enum err set_target(struct action_spec *spec, const char *word, struct er
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
+    if (spec->marks != NULL && str_equal(spec->topic, MARKED_ARGUMENT)) {
+        spec->topic[0] = '\0';
+    }
     if (action_spec_split_topic(spec, m)) {
         action_spec_set_kind(spec, &action_elect_one);
     }

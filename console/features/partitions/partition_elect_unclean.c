@@ -518,6 +518,7 @@ const struct action_ops action_unclean = {
     .reads.query = query,
     ACTION_READS_REASSIGNMENTS,
     .reads.extra_timeout_ms = OPENING_WAIT_MS + STORE_READ_MS + ADMIN_CLIENT_TIMEOUT_MS,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_unclean,
     .preview.row = format_row,
     .preview.confirm_hint = "y: elect",

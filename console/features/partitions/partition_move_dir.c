@@ -329,6 +329,7 @@ const struct action_ops action_move_dir = {
     .reads.poll_scope = poll_scope,
     .reads.is_fresh = dirs_fresh,
     .reads.awaited_node = "the broker",
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_moves,
     .preview.row = format_row,
     .preview.kafka_command = kafka_command,
@@ -346,4 +347,5 @@ const struct action_ops action_move_dir = {
     .replay.checks_topic_ids = true,
 };
 
-const struct action_ops action_empty_dir = {.arguments = {action_spec_set_broker, set_dir}};
+const struct action_ops action_empty_dir = {.arguments = {action_spec_set_broker, set_dir},
+                                            .rights.on_cluster = ACL_ALTER};

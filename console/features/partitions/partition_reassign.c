@@ -4,6 +4,7 @@
  * cancelling restores the original replicas. */
 
 #include "console/core/engine/replica_loss.h"
+#include "console/core/engine/selection.h"
 #include "console/core/snapshot/storage/tiering.h"
 #include "console/features/partitions/kinds.h"
 #include "console/features/partitions/partition_replay.h"
@@ -230,13 +231,40 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    replica_loss_poll_topic(scope, spec->topic);
+    if (spec->partition >= 0) {
+        replica_loss_poll_topic(scope, spec->topic);
+    }
+}
+
+/* "orders-3" is a partition until resolve() has seen the cluster. */
+static enum err set_scope(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    return strchr(word, ':') != NULL || action_spec_set_partition(spec, word, NULL) != ERR_NONE
+               ? action_spec_set_topic_or_partition(spec, word, text)
+               : ERR_NONE;
+}
+
+static enum err resolve(struct action_spec *spec, const struct model *m,
+                        UNUSED struct err_text *text)
+{
+    const char *whole = TEXT_FORMAT("%s-%d", spec->topic, (int)spec->partition);
+    if (spec->partition >= 0 && model_find_partition(m, spec->topic, spec->partition) == NULL &&
+        model_find_topic(m, whole) != NULL) {
+        snprintf(spec->topic, sizeof spec->topic, "%.249s", whole);
+        spec->partition = -1;
+    }
+    if (spec->entry == NULL && (spec->partition < 0 || selection_is_many(spec))) {
+        spec->ops =
+            target_of(spec).count > 0 ? &action_reassign_selection : &action_cancel_selection;
+    }
+    return ERR_NONE;
 }
 
 const struct action_ops action_reassign = {
     .name = "move",
     .data_size = sizeof(struct action_brokers),
-    .arguments = {action_spec_set_partition, set_replicas},
+    .arguments = {set_scope, set_replicas},
+    .resolve = resolve,
     .reads.needs.parts = 1u << MODEL_LOG_DIRS,
     .reads.poll_scope = poll_scope,
     .plan = plan_reassignment,

@@ -11,7 +11,7 @@ bool partition_replay_plan(struct action_plan *plan, const struct action_spec *s
 
 /* The operations of every kind that sends AlterPartitionReassignments. */
 #define PARTITION_REQUEST_OPS                                                                      \
-    .reads.needs.broken_links = true, ACTION_READS_REASSIGNMENTS,                                  \
+    .rights.on_cluster = ACL_ALTER, .reads.needs.broken_links = true, ACTION_READS_REASSIGNMENTS,  \
     .outcome.api = "AlterPartitionReassignments",                                                  \
     .outcome.unknown =                                                                             \
         "The last request may have succeeded and will not be retried. Resuming is safe: "          \

@@ -111,6 +111,22 @@ static void rank_replicas(struct action_plan *plan, const struct model *m,
     }
 }
 
+static void select_partitions(const struct model *m, struct rebalance_goal goal,
+                              struct planning input)
+{
+    FOR_EACH_MUTABLE(p, input.partitions, input.cluster.partition_count) {
+        p->selected =
+            goal.topics != NULL ? goal.topics[p->topic] : &m->topics[p->topic] == goal.topic;
+        p->replication_factor = goal.factors != NULL ? goal.factors[p->topic] : 0;
+        p->selected |= p->replication_factor > 0;
+    }
+    for (int i = 0; goal.selection != NULL && i < goal.selection->partition_count; i++) {
+        const struct model_partition *p = goal.selection->partitions[i];
+        const struct model_topic *t = model_find_topic(m, p->topic->name);
+        input.partitions[input.first_of_topic[t - m->topics] + (p - t->partitions)].selected = true;
+    }
+}
+
 static struct placement plan_locally(struct action_plan *plan, const struct model *m,
                                      struct rebalance_goal goal, struct planning input)
 {
@@ -125,17 +141,13 @@ static struct placement plan_locally(struct action_plan *plan, const struct mode
         if (goal.kind == PLACEMENT_FILL && b->id == goal.broker) {
             input.brokers[i].cordoned =
                 false; /* The fill ends the broker's drain, or is refused. */
-        } else if (goal.topic == NULL && goal.topics == NULL && goal.factors == NULL) {
+        } else if (goal.topic == NULL && goal.topics == NULL && goal.factors == NULL &&
+                   goal.selection == NULL) {
             input.brokers[i].cordoned |= model_is_in_maintenance(m, b->id) ||
                                          model_find_goal(m, HEALING_DRAIN, b->id) != NULL;
         }
     }
-    FOR_EACH_MUTABLE(p, input.partitions, input.cluster.partition_count) {
-        p->selected =
-            goal.topics != NULL ? goal.topics[p->topic] : &m->topics[p->topic] == goal.topic;
-        p->replication_factor = goal.factors != NULL ? goal.factors[p->topic] : 0;
-        p->selected |= p->replication_factor > 0;
-    }
+    select_partitions(m, goal, input);
     struct action_brokers named =
         goal.broker == MODEL_NO_BROKER ? goal.brokers : (struct action_brokers){&goal.broker, 1};
     return placement_plan(&input.cluster,
@@ -307,7 +319,8 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
 bool rebalance_reuse(struct action_plan *plan, const struct model *m)
 {
     const struct action_plan *previewed = plan->previewed;
-    if (previewed == NULL || previewed->row_count == 0 || previewed->pending) {
+    if (previewed == NULL || previewed->row_count == 0 || previewed->pending ||
+        previewed->is_unauthorized) {
         return false;
     }
     if (ARRAY_ANY(row, previewed->rows, previewed->row_count,
@@ -321,6 +334,8 @@ bool rebalance_reuse(struct action_plan *plan, const struct model *m)
     plan->details[0] = cluster;
     /* The consequence step runs again. */
     plan->survey = NULL;
+    plan->unknown_rights = NULL;
+    plan->unknown_right_count = 0;
     plan->consequence_count = plan->figure_count = 0;
     memset(plan->consequences, 0, sizeof plan->consequences);
     plan->rows =

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/placement/placement.h"
+#include "console/core/engine/selection.h"
 #include "console/features/partitions/controller_plan.h"
 #include "console/features/partitions/partition_replay.h"
 
@@ -16,6 +17,7 @@ struct rebalance_goal {
     const int *factors;
     const bool *topics; /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
     struct action_brokers brokers;           /* Their destinations. */
+    const struct selection *selection;       /* Instead of `topics`, the partitions to place. */
     const struct controller_plan *delegated; /* NULL unless the controller is to run the moves. */
 };
 

@@ -326,11 +326,18 @@ static const char *advise(enum kafka_error code)
     }
 }
 
+static void list_rights(struct right_list *out, UNUSED const struct action_plan *plan,
+                        const struct action_spec *spec)
+{
+    rights_add(out, ACL_TOPIC, spec->topic, ACL_DELETE);
+}
+
 const struct action_ops action_skip_damage = {
     .name = "skip-damage",
     .arguments = {set_partition},
     .parameters = parameters,
     .reads.needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},
+    .rights.list = list_rights,
     .plan = plan_skip,
     .send = send_request,
     .reads.is_fresh = is_fresh,

@@ -56,6 +56,7 @@ const struct action_ops action_unregister_controller = {
     .arguments = {quorum_voters_set_node},
     .reads.needs = {.parts = 1u << MODEL_QUORUM},
     ACTION_READS_QUORUM,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_unregister,
     .preview.kafka_command = kafka_command,
     .preview.confirm_hint = "y: unregister",

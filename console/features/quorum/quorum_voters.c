@@ -295,5 +295,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
         "leader can reach a new voter's listener.",                                                \
     .replay.undo = undo
 
-const struct action_ops action_add_voter = {VOTER_CHANGE, .parameters = addition_parameters};
-const struct action_ops action_remove_voter = {VOTER_CHANGE, .parameters = removal_parameters};
+const struct action_ops action_add_voter = {VOTER_CHANGE, .parameters = addition_parameters,
+                                            .rights.on_cluster = ACL_ALTER};
+const struct action_ops action_remove_voter = {VOTER_CHANGE, .parameters = removal_parameters,
+                                               .rights.on_cluster = ACL_ALTER};

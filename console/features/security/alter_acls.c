@@ -220,6 +220,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static const struct action_ops alter_acls = {
     .reads.needs.parts = SECURITY_ENTRY_PARTS,
+    .rights.on_cluster = ACL_ALTER,
     .plan = alter_security_plan,
     .preview.kafka_command = kafka_command,
     .preview.row = format_row,
@@ -233,6 +234,6 @@ const struct security_planner alter_acls_planner = {
     .review = review_acls,
 };
 
-ALTER_SECURITY_COMMAND(acl_allow, alter_acls_planner, SECURITY_SET);
-ALTER_SECURITY_COMMAND(acl_deny, alter_acls_planner, SECURITY_DENY);
-ALTER_SECURITY_COMMAND(acl_delete, alter_acls_planner, SECURITY_DELETE);
+ALTER_SECURITY_COMMAND(acl_allow, alter_acls_planner, SECURITY_SET, ACL_ALTER);
+ALTER_SECURITY_COMMAND(acl_deny, alter_acls_planner, SECURITY_DENY, ACL_ALTER);
+ALTER_SECURITY_COMMAND(acl_delete, alter_acls_planner, SECURITY_DELETE, ACL_ALTER);

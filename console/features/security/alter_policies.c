@@ -74,6 +74,7 @@ static bool plan_policies(struct action_plan *plan, const struct action_spec *sp
 static const struct action_ops alter_policies = {
     .reads.needs.parts = 1u << MODEL_POLICIES,
     .reads.query = query_policies,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_policies,
     .can_validate = true,
     .preview.row = format_row,
@@ -87,5 +88,5 @@ const struct security_planner alter_policies_planner = {
     .review = review_policies,
 };
 
-ALTER_SECURITY_COMMAND(policy_set, alter_policies_planner, SECURITY_SET);
-ALTER_SECURITY_COMMAND(policy_delete, alter_policies_planner, SECURITY_DELETE);
+ALTER_SECURITY_COMMAND(policy_set, alter_policies_planner, SECURITY_SET, ACL_ALTER);
+ALTER_SECURITY_COMMAND(policy_delete, alter_policies_planner, SECURITY_DELETE, ACL_ALTER);

@@ -74,6 +74,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static const struct action_ops alter_quotas = {
     .reads.needs.parts = SECURITY_ENTRY_PARTS,
+    .rights.on_cluster = ACL_ALTER_CONFIGS,
     .plan = alter_security_plan,
     .preview.kafka_command = kafka_command,
     .can_validate = true,
@@ -88,5 +89,5 @@ const struct security_planner alter_quotas_planner = {
     .review = review_quotas,
 };
 
-ALTER_SECURITY_COMMAND(quota_set, alter_quotas_planner, SECURITY_SET);
-ALTER_SECURITY_COMMAND(quota_delete, alter_quotas_planner, SECURITY_DELETE);
+ALTER_SECURITY_COMMAND(quota_set, alter_quotas_planner, SECURITY_SET, ACL_ALTER_CONFIGS);
+ALTER_SECURITY_COMMAND(quota_delete, alter_quotas_planner, SECURITY_DELETE, ACL_ALTER_CONFIGS);

@@ -81,6 +81,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static const struct action_ops alter_users = {
     .reads.needs.parts = SECURITY_ENTRY_PARTS,
+    .rights.on_cluster = ACL_ALTER,
     .plan = alter_security_plan,
     .preview.kafka_command = kafka_command,
     .preview.row = format_row,
@@ -94,6 +95,6 @@ const struct security_planner alter_users_planner = {
     .review = review_users,
 };
 
-ALTER_SECURITY_COMMAND(user_create, alter_users_planner, SECURITY_SET);
-ALTER_SECURITY_COMMAND(user_set_password, alter_users_planner, SECURITY_PASSWORD);
-ALTER_SECURITY_COMMAND(user_delete, alter_users_planner, SECURITY_DELETE);
+ALTER_SECURITY_COMMAND(user_create, alter_users_planner, SECURITY_SET, ACL_ALTER);
+ALTER_SECURITY_COMMAND(user_set_password, alter_users_planner, SECURITY_PASSWORD, ACL_ALTER);
+ALTER_SECURITY_COMMAND(user_delete, alter_users_planner, SECURITY_DELETE, ACL_ALTER);

@@ -42,14 +42,15 @@ extern const struct parameter alter_security_parameters[];
 enum err alter_security_parse(struct action_spec *spec, const struct security_planner *planner,
                               enum security_verb verb, struct err_text *text);
 /* Defines action_SYMBOL, the table of such a command. */
-#define ALTER_SECURITY_COMMAND(symbol, planner, verb)                                              \
+#define ALTER_SECURITY_COMMAND(symbol, planner, verb, right)                                       \
     static enum err parse_##symbol(struct action_spec *spec, struct err_text *text)                \
     {                                                                                              \
         return alter_security_parse(spec, &(planner), verb, text);                                 \
     }                                                                                              \
     const struct action_ops action_##symbol = {.data_size = sizeof(struct security_spec),          \
                                                .parameters = alter_security_parameters,            \
-                                               .parse = parse_##symbol}
+                                               .parse = parse_##symbol,                            \
+                                               .rights.on_cluster = (right)}
 
 /* Returns true if the row is skipped, and then appends why. */
 bool alter_security_format_skipped(const struct action_row *row, char out[TEXT_MAX]);

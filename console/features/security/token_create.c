@@ -129,11 +129,24 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
              TEXT_SAFE(id), ADVICE_NAME(id));
 }
 
+static void list_rights(struct right_list *out, UNUSED const struct action_plan *plan,
+                        const struct action_spec *spec)
+{
+    const char *owner = ((const struct creation *)spec->data)->owner;
+    const char *own = out->model->security.principal;
+    if (owner != NULL && own != NULL && !str_equal(owner, security_user_name(own))) {
+        rights_add(out, ACL_USER, arena_printf(out->arena, SECURITY_USER_PREFIX "%s", owner),
+                   ACL_CREATE_TOKENS);
+    }
+}
+
 const struct action_ops action_token_create = {
     .name = "token-create",
     .parameters = parameters,
     .parse = parse,
+    .reads.needs.parts = 1u << MODEL_ACLS,
     .reads.query = query,
+    .rights.list = list_rights,
     .plan = plan_creation,
     .preview.kafka_command = kafka_command,
     .preview.confirm_hint = "y: create",

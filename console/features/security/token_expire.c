@@ -5,10 +5,10 @@
 #include "console/features/security/token_lookup.h"
 
 static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,
-                         UNUSED const struct model *m, struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
     text_add(plan->notice, "New logins with the token will fail. Open sessions will continue.");
-    return token_lookup_plan(plan, spec, "Expire", NULL, text) != NULL;
+    return token_lookup_plan(plan, spec, m, "Expire", NULL, text) != NULL;
 }
 
 static void kafka_command(const struct action *a, struct bytes *out)
@@ -32,6 +32,7 @@ const struct action_ops action_token_expire = {
     .name = "token-expire",
     .data_size = sizeof(struct token_target),
     .arguments = {token_lookup_set_id},
+    .reads.needs.parts = 1u << MODEL_ACLS,
     .reads.query = token_lookup_query,
     .plan = plan_removal,
     .preview.kafka_command = kafka_command,

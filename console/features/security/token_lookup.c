@@ -75,14 +75,31 @@ const char *token_lookup_advice(enum kafka_error code)
     return explanation != NULL ? explanation : action_resource_advice(code);
 }
 
+/* Returns true if the user is known to be neither the owner nor a renewer. No ACL replaces that. */
+static bool is_stranger(const struct model *m, const struct model_token *token)
+{
+    const char *own = m->security.principal;
+    if (own == NULL || (!str_equal(own, token->requester) && !rights_know_principal(m))) {
+        return false;
+    }
+    LOCAL_ARENA(arena);
+    return strstr(arena_printf(&arena, "; %s; %s; ", token->owner, token->renewers),
+                  arena_printf(&arena, "; %s; ", own)) == NULL;
+}
+
 const struct model_token *token_lookup_plan(struct action_plan *plan,
-                                            const struct action_spec *spec, const char *verb,
-                                            const char *to, struct err_text *text)
+                                            const struct action_spec *spec, const struct model *m,
+                                            const char *verb, const char *to, struct err_text *text)
 {
     const struct token_lookup *lookup = spec->queried;
     const struct model_token *token = &lookup->token;
     if (!lookup->is_found) {
         tokens_describe_absence(KAFKA_NONE, lookup->id, text);
+        return NULL;
+    }
+    if (is_stranger(m, token)) {
+        err_set(text, "not authorized for token %.100s: %s", TEXT_SAFE(token->id),
+                tokens_explain_error(KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH));
         return NULL;
     }
     action_resource_begin(plan, 1);

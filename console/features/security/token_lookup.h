@@ -38,8 +38,9 @@ void token_lookup_query_limit(struct action_query *q, const struct model *m, con
 /* Begins a plan with one row that changes the queried token to `to`, which is NULL for a removal.
  * Returns the token, or NULL with an error in `text`. */
 const struct model_token *token_lookup_plan(struct action_plan *plan,
-                                            const struct action_spec *spec, const char *verb,
-                                            const char *to, struct err_text *text);
+                                            const struct action_spec *spec, const struct model *m,
+                                            const char *verb, const char *to,
+                                            struct err_text *text);
 /* Adds a duration to the plan: `wanted_ms`, or the cluster's limit if that is shorter or
  * `wanted_ms` is -1. */
 void token_lookup_add_duration(struct action_plan *plan, const struct action_spec *spec,

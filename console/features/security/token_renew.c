@@ -35,7 +35,7 @@ static bool plan_renewal(struct action_plan *plan, const struct action_spec *spe
                          const struct model *m, struct err_text *text)
 {
     const struct renewal *renewal = spec->data;
-    const struct model_token *token = token_lookup_plan(plan, spec, "Renew", "renewed", text);
+    const struct model_token *token = token_lookup_plan(plan, spec, m, "Renew", "renewed", text);
     if (token == NULL) {
         return false;
     }
@@ -85,6 +85,7 @@ const struct action_ops action_token_renew = {
     .name = "token-renew",
     .data_size = sizeof(struct renewal),
     .arguments = {set_token, set_period},
+    .reads.needs.parts = 1u << MODEL_ACLS,
     .reads.query = query,
     .plan = plan_renewal,
     .preview.kafka_command = kafka_command,

@@ -150,5 +150,7 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
     .replay.undo = replan_block, .replay.resume = replan_block
 
 const struct action_ops action_user_block = {BLOCKING, .name = "user-block",
-                                             .reads.needs.parts = SECURITY_ENTRY_PARTS};
-const struct action_ops action_user_unblock = {BLOCKING, .name = "user-unblock"};
+                                             .reads.needs.parts = SECURITY_ENTRY_PARTS,
+                                             .rights.on_cluster = ACL_ALTER};
+const struct action_ops action_user_unblock = {BLOCKING, .name = "user-unblock",
+                                               .rights.on_cluster = ACL_ALTER};

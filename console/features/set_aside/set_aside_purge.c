@@ -221,6 +221,7 @@ const struct action_ops action_set_aside_purge = {
     .reads.needs = {.parts = 1u << MODEL_SET_ASIDE},
     .reads.is_fresh = is_fresh,
     .reads.awaited_node = "the brokers",
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_purge,
     .preview.row = action_format_old_value,
     .send = send_purge,

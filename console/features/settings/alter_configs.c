@@ -690,6 +690,19 @@ void alter_configs_send(struct admin_request *r, const struct action *a)
                         resource_of(&a->spec), resources, count);
 }
 
+void alter_configs_list_rights(struct right_list *out, const struct action_plan *plan,
+                               const struct action_spec *spec)
+{
+    enum acl_resource_type type = resource_of(spec) == CONFIG_RESOURCE_TOPIC   ? ACL_TOPIC
+                                  : resource_of(spec) == CONFIG_RESOURCE_GROUP ? ACL_GROUP
+                                                                               : ACL_CLUSTER;
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (row->skip_reason == NULL) {
+            rights_add(out, type, text_or(name_of(row), spec->group), ACL_ALTER_CONFIGS);
+        }
+    }
+}
+
 #define CONFIG_OPS                                                                                 \
     .name = "config", .data_size = sizeof(struct config_spec),                                     \
     .parameters = alter_configs_parameters, .parse = alter_configs_parse,                          \
@@ -700,4 +713,5 @@ void alter_configs_send(struct admin_request *r, const struct action *a)
 const struct action_ops action_alter_configs = {CONFIG_OPS};
 const struct action_ops action_topic_config = {.arguments = {action_spec_set_topic}, CONFIG_OPS};
 const struct action_ops action_group_config = {.arguments = {action_spec_set_group}, CONFIG_OPS};
-const struct action_ops action_broker_config = {.arguments = {action_spec_set_broker}, CONFIG_OPS};
+const struct action_ops action_broker_config = {
+    .arguments = {action_spec_set_broker}, CONFIG_OPS, .rights.on_cluster = ACL_ALTER_CONFIGS};

@@ -32,11 +32,14 @@ void alter_configs_kafka_command(const struct action *a, struct bytes *out);
 void alter_configs_send(struct admin_request *r, const struct action *a);
 bool alter_configs_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 
+void alter_configs_list_rights(struct right_list *out, const struct action_plan *plan,
+                               const struct action_spec *spec);
+
 #define ALTER_CONFIGS_OPS                                                                          \
     .reads.is_fresh = alter_configs_is_fresh, .preview.row = alter_configs_format_row,             \
     .preview.kafka_command = alter_configs_kafka_command, .send = alter_configs_send,              \
     .can_validate = true, .verify = alter_configs_verify, .outcome.state_label = "settings",       \
-    .outcome.failed = "Config change failed",                                                      \
+    .outcome.failed = "Config change failed", .rights.list = alter_configs_list_rights,            \
     .replay.lasting_effect = "the effects of the settings while they applied",                     \
     .replay.checks_topic_ids = true
 

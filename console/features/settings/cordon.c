@@ -91,5 +91,5 @@ static bool plan_cordon(struct action_plan *plan, const struct action_spec *spec
     .arguments = {action_spec_set_broker, set_dir}, .reads.poll_scope = poll_scope,                \
     .plan = plan_cordon, .replay.undo = action_replan, ALTER_CONFIGS_OPS
 
-const struct action_ops action_cordon = {CORDON_OPS};
-const struct action_ops action_uncordon = {CORDON_OPS};
+const struct action_ops action_cordon = {CORDON_OPS, .rights.on_cluster = ACL_ALTER_CONFIGS};
+const struct action_ops action_uncordon = {CORDON_OPS, .rights.on_cluster = ACL_ALTER_CONFIGS};

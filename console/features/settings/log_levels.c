@@ -79,6 +79,7 @@ const struct action_ops action_log_levels = {
     .parameters = parameters,
     .parse = set_subject,
     .reads.poll_scope = poll_scope,
+    .rights.on_cluster = ACL_ALTER_CONFIGS,
     .plan = plan_levels,
     .replay.undo = set_subject,
     ALTER_CONFIGS_OPS,

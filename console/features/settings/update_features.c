@@ -196,6 +196,7 @@ const struct action_ops action_update_features = {
     .data_size = sizeof(struct feature_update),
     .reads.needs = {.parts = 1u << MODEL_SETTINGS, .features = true},
     .reads.is_fresh = is_fresh,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_update,
     .preview.row = format_row,
     .preview.kafka_command = kafka_command,
@@ -209,5 +210,5 @@ const struct action_ops action_update_features = {
 
 #define COMMAND_OPS                                                                                \
     .data_size = sizeof(struct feature_update), .parameters = parameters, .parse = parse
-const struct action_ops action_upgrade_feature = {COMMAND_OPS};
-const struct action_ops action_downgrade_feature = {COMMAND_OPS};
+const struct action_ops action_upgrade_feature = {COMMAND_OPS, .rights.on_cluster = ACL_ALTER};
+const struct action_ops action_downgrade_feature = {COMMAND_OPS, .rights.on_cluster = ACL_ALTER};

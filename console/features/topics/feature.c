@@ -22,7 +22,7 @@ static const struct command commands[] = {
      "create a topic; omitted values are the cluster's defaults", .action = &action_topic_create,
      .prepare = topic_create_prepare, .example = "orders 6 3 retention.ms=7d", .position = 100},
     {"topic alter --partitions", "TOPIC TOTAL", "increase a topic's partition count to TOTAL",
-     .action = &action_topic_grow, .confirm = "TOPIC",
+     .action = &action_topic_grow, .options = "filter", .confirm = "TOPIC, or cluster for several",
      .example = "orders --partitions 12 --confirm orders", .option_has_value = true,
      .position = 120},
     {"topic delete", .help = "delete a topic and all its records", .action = &action_topic_delete,
@@ -33,7 +33,7 @@ static const struct command commands[] = {
      "default latest",
      .action = &action_topic_truncate, .file_action = &action_topic_truncate,
      .file_help = "FILE lists offsets, as for kafka-delete-records.sh", .file_synopsis = "@FILE",
-     .options = "save-plan", .confirm = "TOPIC, or cluster for several",
+     .options = "save-plan filter", .confirm = "TOPIC, or cluster for several",
      .example = "orders 7d --confirm orders", .position = 170},
     {"topic undelete",
      .help = "bring back held topics with their settings and group offsets; give a name, a topic "
@@ -68,27 +68,21 @@ static const struct placeholder placeholders[] = {
     {.names = nullptr},
 };
 
-static const char *require_topic_marks(const struct object *o)
-{
-    return o->mark_count > 1 && o->kind != &object_topic ? "several rows are marked; U unmarks them"
-                                                         : NULL;
-}
-
 static const struct row_action menu[] = {
     {KINDS(&object_topic), "create a topic", "topic create ", .input = INPUT_CREATE,
      .position = 270},
     {KINDS(&object_topic, &object_partition), "change the topic's retention",
-     .line = "topic alter {name} retention.ms=", .takes_marks = true,
-     .find_obstacle = require_topic_marks},
+     .line = "topic alter {name} retention.ms=", .takes_marks = true},
     {KINDS(&object_topic, &object_partition), "edit a setting of the topic", "topic alter {name} ",
-     .input = INPUT_EDIT, .takes_marks = true, .find_obstacle = require_topic_marks},
-    {KINDS(&object_topic), "add partitions", .line = "topic alter {name} --partitions "},
+     .input = INPUT_EDIT, .takes_marks = true},
+    {KINDS(&object_topic), "add partitions", .line = "topic alter {name} --partitions ",
+     .takes_marks = true},
     {KINDS(&object_partition), "add partitions", "topic alter {name} --partitions ",
-     .input = INPUT_CREATE},
+     .input = INPUT_CREATE, .takes_marks = true},
     {KINDS(&object_topic, &object_partition), "change the replication factor",
-     .line = "topic alter {name} --replication-factor "},
+     .line = "topic alter {name} --replication-factor ", .takes_marks = true},
     {KINDS(&object_topic, &object_partition), "truncate: remove old records",
-     .line = "topic truncate {id} "},
+     .line = "topic truncate {id} ", .takes_marks = true},
     {KINDS(&object_topic), "delete the topic", "topic delete {id}", .input = INPUT_DELETE,
      .takes_marks = true},
     {KINDS(&object_topic), "undelete a topic", "topic undelete ", .needs_barnabas = true},

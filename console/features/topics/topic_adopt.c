@@ -371,6 +371,7 @@ const struct action_ops action_topic_adopt = {
     .parse = parse,
     .reads.query = stray_survey_query,
     .reads.store = true,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_adoption,
     .preview.row = format_row,
     .preview.confirm_hint = "y: adopt",

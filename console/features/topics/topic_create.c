@@ -192,6 +192,7 @@ const struct action_ops action_topic_create = {
     .parse = parse,
     .resolve = resolve,
     .reads.poll_scope = poll_scope,
+    .rights.on_topics = ACL_CREATE,
     .plan = plan_create,
     .preview.kafka_command = kafka_command,
     .preview.confirm_hint = "y: create",

@@ -197,6 +197,7 @@ const struct action_ops action_topic_purge = {
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
     .reads.query = query,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_purge,
     .preview.row = held_topics_format_row,
     .send = send_request,

@@ -9,6 +9,7 @@
 #include "console/core/engine/consequences.h"
 #include "console/core/engine/json_file.h"
 #include "console/core/engine/kafka_command.h"
+#include "console/core/engine/selection.h"
 #include "console/core/engine/undo.h"
 #include "console/features/topics/kinds.h"
 
@@ -66,7 +67,13 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
             poll_scope_add_partition(scope, e->topic, POLL_ALL_PARTITIONS);
         }
     }
-    if (to->file.path == NULL) {
+    FOR_EACH(mark, spec->marks, spec->mark_count) {
+        if (mark == spec->marks || strcmp(mark->topic, mark[-1].topic) != 0) {
+            poll_scope_add_settings(scope, mark->topic, MODEL_NO_BROKER);
+            poll_scope_add_partition(scope, mark->topic, POLL_ALL_PARTITIONS);
+        }
+    }
+    if (to->file.path == NULL && spec->marks == NULL) {
         poll_scope_add_settings(scope, spec->topic, MODEL_NO_BROKER);
         poll_scope_add_partition(scope, spec->topic, spec->partition);
     }
@@ -190,12 +197,56 @@ static bool plan_file(struct action_plan *plan, const struct json_file *f, const
     return true;
 }
 
+static void describe_position(struct action_plan *plan, const struct truncation *to)
+{
+    char *detail = action_add_detail(plan, "before");
+    if (model_known(to->time_ms)) {
+        text_add(detail, "the first record at or after %s",
+                 time_format_local(to->time_ms, TEXT_BUFFER));
+    } else if (model_known(to->offset)) {
+        text_add(detail, "offset %" PRId64, to->offset);
+    } else {
+        text_add(detail, "the end of the log at the time of this preview");
+    }
+}
+
+static bool plan_selection(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m, struct err_text *text)
+{
+    struct selection s;
+    if (!selection_resolve(spec, m, &plan->arena, &s, text)) {
+        return false;
+    }
+    if (s.topic_count > POLL_MAX_TOPIC_SETTINGS) {
+        return ERR_FAIL(text, false, "%d topics are selected, but one truncation takes at most %d",
+                        s.topic_count, POLL_MAX_TOPIC_SETTINGS);
+    }
+    text_add(plan->title, "Delete records of %s", selection_describe(&s, TEXT_BUFFER));
+    describe_position(plan, spec->data);
+    FOR_EACH(t, s.topics, s.topic_count) {
+        if (is_blocked(plan, m, *t)) {
+            text_add(plan->notice, " That is topic %s.", TEXT_SAFE((*t)->name));
+            return true;
+        }
+    }
+    plan->phases = 1u << ACTION_PHASE_OFFSETS;
+    plan->rows = arena_array(&plan->arena, (size_t)s.partition_count + 1, sizeof *plan->rows);
+    for (int i = 0; i < s.partition_count && plan->notice[0] == '\0'; i++) {
+        add_partition(plan, spec->data, s.partitions[i]);
+    }
+    conclude(plan, s.topic_count == 1 ? s.topics[0]->name : "cluster");
+    return true;
+}
+
 static bool plan_truncation(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)
 {
     const struct truncation *to = spec->data;
     if (to->file.path != NULL) {
         return json_file_check(&to->file, m, text) && plan_file(plan, &to->file, m, text);
+    }
+    if (spec->marks != NULL) {
+        return plan_selection(plan, spec, m, text);
     }
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL) {
@@ -206,15 +257,7 @@ static bool plan_truncation(struct action_plan *plan, const struct action_spec *
     if (spec->partition >= 0) {
         text_add(plan->title, "-%d", (int)spec->partition);
     }
-    char *detail = action_add_detail(plan, "before");
-    if (model_known(to->time_ms)) {
-        text_add(detail, "the first record at or after %s",
-                 time_format_local(to->time_ms, TEXT_BUFFER));
-    } else if (model_known(to->offset)) {
-        text_add(detail, "offset %" PRId64, to->offset);
-    } else {
-        text_add(detail, "the end of the log at the time of this preview");
-    }
+    describe_position(plan, to);
     if (is_blocked(plan, m, t)) {
         return true;
     }
@@ -319,6 +362,7 @@ const struct action_ops action_topic_truncate = {
     .arguments = {set_scope, set_position},
     .resolve = resolve,
     .reads.poll_scope = poll_scope,
+    .rights.on_topics = ACL_DELETE,
     .plan = plan_truncation,
     .preview.row = format_row,
     .preview.kafka_command = kafka_command,

@@ -244,6 +244,7 @@ const struct action_ops action_topic_undelete = {
     .parse = parse,
     .reads.needs.parts = 1u << MODEL_ACLS,
     .reads.query = held_topics_query,
+    .rights.on_cluster = ACL_ALTER,
     .plan = plan_undelete,
     .preview.row = held_topics_format_row,
     .send = send_undeletes,

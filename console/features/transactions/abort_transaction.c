@@ -282,11 +282,26 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
            (t->status == TRANSACTION_OWNED && a->result == ACTION_DONE);
 }
 
+static void list_rights(struct right_list *out, const struct action_plan *plan,
+                        UNUSED const struct action_spec *spec)
+{
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        bool fences = ((const struct abort_step *)row->data)->topic == NULL;
+        if (fences) {
+            rights_add(out, ACL_TRANSACTIONAL_ID, row->topic, ACL_WRITE);
+        } else if (rights_lack_on_cluster(out->model, ACL_CLUSTER_ACTION)) {
+            rights_add(out, ACL_CLUSTER, NULL, ACL_ALTER); /* Either one allows a marker. */
+        }
+    }
+}
+
 const struct action_ops action_abort_transaction = {
     .name = "abort-transaction",
     .reads.extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
     .arguments = {set_transaction},
-    .reads.needs = {.parts = 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM, .everything = true},
+    .reads.needs = {.parts = 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM | 1u << MODEL_ACLS,
+                    .everything = true},
+    .rights.list = list_rights,
     .plan = plan_abort,
     .preview.kafka_command = kafka_command,
     .send = send_steps,

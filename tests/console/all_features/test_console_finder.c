@@ -83,7 +83,7 @@ static void test_enter_opens_or_fills_in(UNUSED void **state)
         {":backup", "backups"},
         {":chang", "changes"},
         {":undo", "change undo "},
-        {":move leader", "broker evacuate "},
+        {":move leader", "partition move-leader "},
         {":pause connector", "connector pause "},
         {":qui", "quit "},
         {":forget", "change forget "},

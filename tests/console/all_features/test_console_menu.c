@@ -18,6 +18,7 @@
 #include "console/core/ui/ui_internal.h"
 #include "console/features/backups/facts.h"
 #include "console/features/backups/screens.h"
+#include "console/features/brokers/kinds.h"
 #include "console/features/changes/screens.h"
 #include "console/features/connect/facts.h"
 #include "console/features/groups/screens.h"
@@ -82,7 +83,11 @@ static void test_a_key_has_one_meaning_for_each_kind(UNUSED void **state)
     bool is_used[INPUT_COUNT] = {false};
     for (const struct row_action *a = row_actions_all(); a->label != NULL; a++) {
         for (const struct row_action *b = row_actions_all(); b->label != NULL; b++) {
-            assert_true(a == b || a->input == INPUT_NONE || a->input != b->input ||
+            /* The object's state chooses among actions that share a key, and the hint says which.
+             */
+            bool follows_state = a->find_obstacle != NULL && b->find_obstacle != NULL &&
+                                 a->hint != NULL && b->hint != NULL;
+            assert_true(a == b || a->input == INPUT_NONE || a->input != b->input || follows_state ||
                         !ARRAY_ANY(kind, a->kinds, ARRAY_LENGTH(a->kinds), applies_to(b, *kind)));
         }
         is_used[a->input] = true;
@@ -284,8 +289,11 @@ static void test_a_menu_leads_to_every_action(UNUSED void **state)
         }
     }
     for (const struct command *c = command_table()->commands; c->name != NULL; c++) {
-        /* A menu has the verb that does the same as --off. */
-        if (c->action != NULL && !ends_with(c->name, " --off") &&
+        /* A menu has the verb that does the same as --off, and a picker for --to and --spread. It
+         * has no entry whose preview would differ from another's only in the broker's mark. */
+        if (c->action != NULL &&
+            !command_list_contains("--off --to --spread --mark-only",
+                                   text_or(command_form_option(c), "none")) &&
             !is_reached[c - command_table()->commands]) {
             print_error("%s has no row in any menu\n", c->name);
             missing++;
@@ -323,9 +331,12 @@ static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
     keys("\0332aunreg");
     assert_true(shows("(the broker is running)"));
     keys("\0332  a");
-    assert_true(shows("Actions for 2 marked rows") && shows("(several rows"));
+    assert_true(shows("Actions for 2 marked rows"));
+    keys("log lev");
+    assert_true(shows("(takes one row"));
     keys("\n");
-    assert_string_equal(ui.message, "cannot evacuate: several rows are marked; U unmarks them");
+    assert_string_equal(ui.message,
+                        "cannot list the log levels: takes one row; U unmarks the rows");
     ui_show_recorded(&ui, model, 1, 2);
     keys("Ua");
     assert_true(shows("(in playback"));
@@ -349,11 +360,13 @@ static void test_apache_kafka_is_named_and_offers_only_what_it_has(UNUSED void *
             s->version = "1.2.3+abc";
         }
         show(m);
-        keys("2a");
+        keys("1a");
+        assert_int_equal(shows("list the links"), has_barnabas);
+        keys("\0332a");
         assert_true(shows(kafka_count == 0 ? "Barnabas 1.2.3 "
                           : has_barnabas   ? "Barnabas and Apache Kafka"
                                            : "Apache Kafka 4.4-IV2"));
-        assert_int_equal(shows("begin maintenance"), has_barnabas);
+        assert_false(shows("maintenance"));
         assert_int_equal(shows("  uptime"), has_barnabas);
         keys("\033");
     }
@@ -373,6 +386,89 @@ static void test_the_leader_key_evacuates_a_broker(UNUSED void **state)
     assert_true(shows("L evacuate"));
     keys("L");
     assert_true(starts_with(ui.action.plan.title, "Evacuate the leaders of broker"));
+}
+
+/* Shows the fixture with all brokers up, and with a fourth one that has no replicas. */
+static void show_brokers(const struct model_healing *healing, int32_t allowed_operations)
+{
+    struct model *m = model_copy(model);
+    const struct model_broker *others = m->brokers;
+    memcpy(model_set_brokers(m, 4), others, 3 * sizeof *others);
+    m->brokers[3].id = 4;
+    m->brokers[3].host = "127.0.0.1";
+    m->brokers[2].alive = m->brokers[3].alive = true;
+    m->healing = healing != NULL ? arena_dup(&m->arena, healing, sizeof *healing) : NULL;
+    m->security.restricted = allowed_operations != 0;
+    m->security.allowed_operations = allowed_operations;
+    show(m);
+}
+
+static void test_the_leader_key_follows_the_brokers_state(UNUSED void **state)
+{
+    static struct model_evacuation evacuation = {1, EVACUATION_MAINTENANCE};
+    show_brokers(&(struct model_healing){.has_evacuations = true,
+                                         .evacuations = &evacuation,
+                                         .evacuation_count = 1},
+                 0);
+    ui.journal = journal;
+    keys("2g");
+    assert_true(shows("L return leaders") && !shows("e elect"));
+    keys("L");
+    assert_string_equal(ui.action.plan.title, "Return the leaders of broker 1");
+    keys("\033j");
+    assert_true(shows("L evacuate") && shows("e elect"));
+    keys("G");
+    assert_true(shows("L fill") && !shows("e elect"));
+    keys("L");
+    assert_ptr_equal(ui.action.spec.ops, &action_spread);
+}
+
+static void test_a_missing_right_hides_the_key_and_refuses_the_command(UNUSED void **state)
+{
+    show_brokers(NULL, 1 << ACL_DESCRIBE | 1 << ACL_ALTER_CONFIGS);
+    keys("2g");
+    assert_true(!shows("L evacuate") && shows("= edit"));
+    keys("L");
+    assert_string_equal(ui.message, "cannot evacuate: needs Alter on the cluster");
+    keys(":broker evacuate 1\n");
+    assert_true(ui.action.plan.is_unauthorized && shows("lacks Alter on the cluster"));
+}
+
+static void test_marked_leaders_have_one_picker_and_one_preview(UNUSED void **state)
+{
+    static const char *const cases[][2] = {{"3", "Move the leaders of topic orders to broker 3"},
+                                           {"o1", "Move the leaders of topic orders off broker 1"},
+                                           {"s", "Spread the leaders of topic orders evenly"}};
+    show_brokers(NULL, 0);
+    keys("4/orders\n\001");
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        keys("L");
+        assert_true(shows("Move leaders to which broker?") && shows("s spread evenly"));
+        keys((*c)[0]);
+        assert_string_equal(ui.action.plan.title, (*c)[1]);
+        assert_int_equal(ui.action.spec.mark_count, 3);
+        keys("\033");
+    }
+    keys("m");
+    assert_string_equal(ui.prompt.text, "partition reassign [selected] 1,2,3,4");
+    keys("\033+6\n");
+    assert_string_equal(ui.action.plan.title, "Add partitions to topic orders");
+    keys("\0333/orders\nL1");
+    assert_string_equal(ui.action.plan.title, "Move the leaders of topic orders to broker 1");
+}
+
+static void test_marked_brokers_are_previewed_in_turn(UNUSED void **state)
+{
+    show_brokers(NULL, 0);
+    keys("2g\001L"); /* The empty broker has nothing to evacuate. */
+    assert_true(shows("Evacuate the leaders of broker 1 (marked row 1 of 3)"));
+    keys("n");
+    assert_int_equal(ui.action.state, ACTION_CLOSED);
+    assert_true(starts_with(ui.message, "skipped the other 2 marked rows"));
+    keys("=");
+    assert_string_equal(ui.prompt.text, "broker alter [selected] ");
+    keys("num.io.threads=4\n");
+    assert_true(ui.action.spec.broker == 1 && shows("(marked row 1 of 4)"));
 }
 
 static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **state)
@@ -467,6 +563,10 @@ TEST_MAIN()
         TEST(test_the_menu_unmarks_and_opens_from_a_dialog),
         TEST(test_apache_kafka_is_named_and_offers_only_what_it_has),
         TEST(test_the_leader_key_evacuates_a_broker),
+        TEST(test_the_leader_key_follows_the_brokers_state),
+        TEST(test_a_missing_right_hides_the_key_and_refuses_the_command),
+        TEST(test_marked_leaders_have_one_picker_and_one_preview),
+        TEST(test_marked_brokers_are_previewed_in_turn),
         TEST(test_a_name_is_never_an_option),
         TEST(test_a_name_never_selects_a_form),
     };

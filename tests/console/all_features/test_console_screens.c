@@ -95,6 +95,8 @@ static void test_golden(void **state)
     keys("n");
     check("elect-declined");
     keys("ke"); /* Try an election for orders-2, whose preferred leader is down. */
+    assert_true(shows("cannot elect preferred leaders: the preferred leader is down"));
+    keys(":partition elect orders-2\n");
     check("elect-impossible");
     keys("n");
     keys("gjm"); /* The prompt is prefilled with the current replicas. */

@@ -90,15 +90,7 @@ static void test_marked_rows(void **state)
 static void test_single_row_actions_reject_multiple_marks(void **state)
 {
     (void)state;
-    static const char *const tries[] = {"4Ug  aretention\n",
-                                        "5Ug  o",
-                                        "5Ug  :group reset latest\n",
-                                        "2Ug  aevac\n",
-                                        "2Ug  \004",
-                                        "4Ug  m",
-                                        "1Ug  e",
-                                        "4Ug  :partition elect --to 2\n",
-                                        "4Ug  :partition reassign 1,3\n"};
+    static const char *const tries[] = {"5Ug  :group reset latest\n", "4Ug  t", "1Ug  e"};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
         keys(tries[i]);
@@ -178,7 +170,7 @@ static void test_command_keeps_its_row_while_typing(void **state)
     rename_topic("orders", "others");
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
-    assert_non_null(strstr(ui.message, "reassign needs TOPIC-PARTITION"));
+    assert_non_null(strstr(ui.message, "reassign needs TOPIC[-PARTITION]"));
     /* Starting the reassign command again (m) targets the partition that is now selected. */
     keys("m\n");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
@@ -410,9 +402,9 @@ static void test_explicit_and_default_command_targets(void **state)
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
     keys("n");
     static const char *const invalid[][2] = {
-        {"1:partition elect --to 2\n", "partition elect --to needs TOPIC-PARTITION"},
+        {"1:partition elect --to 2\n", "partition elect --to needs TOPIC[-PARTITION]"},
         {"1:group reset latest\n", "group reset needs GROUP"},
-        {"1:partition elect orders:0 --to\n", "usage: partition elect TOPIC-PARTITION --to BROKER"},
+        {"1:partition elect orders:0 --to\n", "usage: partition elect TOPIC[-PARTITION] --to"},
         {"1:topic delete\n", "usage: topic delete TOPIC"},
         {"1:messages orders:99\n", "unknown topic or partition orders:99"},
         {"1:topic nosuch\n", "topic nosuch: not found"},
@@ -452,7 +444,7 @@ static void test_prompt_key_closes_preview(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4ge");
+    keys("2gL");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     keys(":broker return-leaders 2");
     assert_int_equal(ui.action.state, ACTION_CLOSED);

@@ -258,7 +258,8 @@ static void test_completion_follows_the_argument(void **state)
         {"5Go\t \t", "group reset audit earliest orders"},
         {"5:group reset \t \t", "group reset earliest orders"},
         {"5:group reset w\t l\t", "group reset workers latest"},
-        {"1:partition elect --to \t \t\t", "partition elect --to orders-0 2"},
+        {"1:partition elect --to \t \t\t", "partition elect --to orders 2"},
+        {"1:partition move-leader orders-\t", "partition move-leader orders-0"},
         {"4:partition elect --to \t", "partition elect --to 1"},
         {"1:topic del\t o\t", "topic delete orders"},
         {"1:topic delete ev\t", "topic delete ev"}, /* This name has control characters. */

@@ -68,7 +68,7 @@ static void test_errors_name_the_option(void **state)
         {"group reset g --from-file f",
          "unknown option --from-file; pass the file as @FILE, and see --help"},
         {"partition reassign plan.json",
-         "usage: partition reassign TOPIC-PARTITION BROKERS|cancel, or @FILE"},
+         "usage: partition reassign TOPIC[-PARTITION] BROKERS|cancel, or @FILE"},
         {"-x", "unknown option -x; see --help"},
         {"-", "unknown option -; see --help"},
         {"cluster check --wait=yes", "--wait takes no value"},
@@ -322,7 +322,7 @@ static void test_an_option_selects_a_form(UNUSED void **state)
         {"topic alter t --partitions 3 retention.ms=1d", "usage: topic alter TOPIC --partitions"},
         {"topic alter t -p 3 -r 2", "--partitions and --replication-factor cannot be combined"},
         {"topic alter t -p 3 -p 4", "--partitions is given twice"},
-        {"topic alter t -p 3 --filter x", "--filter does not apply to topic alter --partitions"},
+        {"topic alter t -p 3 --force", "--force does not apply to topic alter --partitions"},
         {"group describe g --members --tasks", "--members and --tasks cannot be combined"},
         {"topic describe t --members", "did you mean the command \"group describe --members\"?"},
         {"cluster describe --from 1h", "--from does not apply to cluster describe"},
@@ -370,7 +370,8 @@ static void test_a_partition_is_one_argument(UNUSED void **state)
         }
         assert_int_equal(action_parse(&spec, c->action, words, count, 0, NULL, &error), ERR_NONE);
         /* Where a topic is allowed too, the cluster's topics decide later. */
-        bool is_split = starts_with(c->synopsis, "TOPIC-PARTITION");
+        bool is_split =
+            starts_with(c->synopsis, "TOPIC-PARTITION") || str_equal(c->name, "partition reassign");
         assert_string_equal(spec.topic, is_split ? "my-log" : words[0]);
         assert_int_equal(spec.partition, is_split ? 7 : -1);
         action_spec_free(&spec);

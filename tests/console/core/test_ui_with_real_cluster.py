@@ -88,6 +88,8 @@ class ThreeBrokers(unittest.TestCase):
         self.terminal.expect(r'^%s +0 +%d \(preferred %d\) .* under-replicated$' % (TOPIC, moved['leader'], preferred))
         # The preferred leader is down. The election preview must say so, and pressing y must change nothing.
         self.terminal.keys('e')
+        self.terminal.expect('cannot elect preferred leaders: .*(is down|not in sync)')
+        self.terminal.keys(':', 'partition elect %s-0' % TOPIC, 'Enter')
         self.terminal.expect('Cannot elect: broker %d is (down|not in the ISR)' % preferred)
         self.terminal.keys('y')
         self.terminal.expect('nothing was changed')

@@ -386,6 +386,7 @@ static bool is_idle(const struct app *app)
     enum action_state state = app->ui.action.state;
     return app->session.poll == NULL ||
            (poll_is_idle(app->session.poll) && screen_tasks_are_idle(&app->tasks) &&
+            app->executor.rights.pending_count == 0 &&
             (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
@@ -481,6 +482,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         poll_set_annotator(app->session.poll, change_notices_apply, &app->notices);
         executor_init(&app->executor, app->journal, app->session.client, &app->ui.action,
                       on_action_response, app);
+        app->executor.on_rights = on_read;
         app->executor.host =
             (struct action_host){&app->session.loop, &o->target, o->target.read_only, 0};
         app->tasks = (struct task_host){&app->ui,   &app->session.loop,

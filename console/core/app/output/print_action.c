@@ -41,7 +41,9 @@ void print_plan(const struct action *a, const struct options *o, FILE *to)
     char text[TEXT_MAX];
     fprintf(to, "%s\n", a->plan.title);
     FOR_EACH(line, a->plan.consequences, a->plan.consequence_count) {
-        print_detail(line->label, line->text, to);
+        if (!line->is_routine) {
+            print_detail(line->label, line->text, to);
+        }
     }
     FOR_EACH(detail, a->plan.details, a->plan.detail_count) {
         bool names_cluster = str_equal(detail->label, ACTION_CLUSTER_LABEL);

@@ -283,7 +283,7 @@ static void test_stops_on_error(void **state)
     (void)state;
     bool failed[60] = {[1] = true};
     struct action_response partly = {
-        .why = "", .code = KAFKA_PREFERRED_LEADER_NOT_AVAILABLE, .done = 49, .failed = failed};
+        .why = "", .code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION, .done = 49, .failed = failed};
     begin(180);
     action_on_response(&action, &success, RESPONSE_MS);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS);
@@ -291,7 +291,7 @@ static void test_stops_on_error(void **state)
     action_on_response(&action, &partly, LATER_MS);
     assert_int_equal(action.state, ACTION_OUTCOME);
     assert_true(panel_contains(
-        &action, "Stopped: PREFERRED_LEADER_NOT_AVAILABLE. 49 done, 1 failed, 10 not attempted."));
+        &action, "Stopped: UNKNOWN_TOPIC_OR_PARTITION. 49 done, 1 failed, 10 not attempted."));
     /* Moving a leader takes two requests: a replica reordering and an election. If the reordering
      * fails for some partitions, the election is not sent, so no partition counts as done. */
     begin(180);

@@ -91,6 +91,7 @@ static void poll_after(int64_t ms)
     }
     if (hides_replicas) {
         draft->security.restricted = true;
+        draft->security.allowed_operations = 1 << ACL_ALTER | 1 << ACL_DESCRIBE;
         draft->brokers->dirs = arena_alloc(&draft->arena, sizeof *draft->brokers->dirs);
         *draft->brokers->dirs = (struct model_dir){"/data", .replicas = 1000};
         draft->brokers->dir_count = 1;

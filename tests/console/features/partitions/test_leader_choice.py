@@ -54,7 +54,7 @@ def words(text):
 def test_an_evacuation_avoids_a_slow_follower_and_lasts(cluster):
     written = write(cluster)
     output = words(cluster.command('broker', 'evacuate', '1'))
-    assert 'broker 2 gets 4 leaders' in output and 'method handover:' in output
+    assert 'broker 2 gets 4 leaders' in output and 'ordinary election' not in output
     cluster.until('broker 2 leads', lambda: leaders(cluster) == {2})
     cluster.until('all records are readable', lambda: cluster.kcat('-C', '-t', 'clicks', '-e').count(b'click') == written)
 

@@ -20,6 +20,13 @@ def test_partitions_on_kafka(transcript):
         'partition elect',
     )
     transcript.change('partition elect orders-0 --to 3', undo='')
+    transcript.change('partition move-leader orders --to 2', undo='')
+    transcript.run(
+        'partition move-leader orders 2,3 --dry-run',
+        'partition move-leader --filter leader=1 --off 1 --dry-run',
+        'partition move-leader pay* --spread --dry-run',
+        'partition reassign orders 1,2,3 --dry-run',
+    )
     transcript.run(
         'partition elect orders-0 --to 9', 'partition elect --unclean', 'partition elect orders-0 --unclean --dry-run'
     )
