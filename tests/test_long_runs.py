@@ -25,6 +25,7 @@ LARGE_FUZZERS = {'fuzz_adopt': 7, 'fuzz_block_principal': 25, 'fuzz_console_resp
 # The number of seeds for each mode of the simulator.
 SIM_MODES = {'--phases': SIM_SEEDS, '--quorum': SIM_SEEDS // 3, '--hung-disk': SIM_SEEDS // 10,
              '--tiering': SIM_SEEDS * 3 // 20, '--producer-expiry': SIM_SEEDS // 30, '--growth': SIM_SEEDS // 15,
+             '--group-resets': SIM_SEEDS // 5,
              **{'--link-faults --servers %d' % servers: SIM_SEEDS // 100 + 11 for servers in (3, 5, 6)}}
 
 

@@ -248,6 +248,8 @@ static const struct api_row rows[] = {
     {WIRE_DESCRIBE_LINKS, API_RELAYED, API_SERIAL, api_describe_links,
      {CLUSTER(DESCRIBE, .or_cluster = ACL_CLUSTER_ACTION)}},
     {WIRE_RELAY, API_BROKER, API_SERIAL, api_relay, {CLUSTER(DESCRIBE)}},
+    {WIRE_RESET_OFFSETS, API_BROKER, API_SERIAL, api_reset_offsets,
+     {WHOLE(READ, GROUP, "group_id", .audit = true), IN_HANDLER}},
 };
 /* clang-format on */
 

@@ -88,6 +88,19 @@ void api_group_call_with_topics(struct request *request)
     groups_submit(request->api->groups, call);
 }
 
+static enum kafka_error authorize_read_topic(struct coordinator_call *call, struct wire_str topic)
+{
+    return api_authorize(call->ctx, ACL_READ, ACL_TOPIC, topic);
+}
+
+/* A reset is atomic, so one denied topic rejects the whole request. */
+void api_reset_offsets(struct request *request)
+{
+    struct coordinator_call *call = api_coordinator_call(request);
+    call->authorize_topic = authorize_read_topic;
+    groups_submit(request->api->groups, call);
+}
+
 static bool may_describe_group(struct coordinator_call *call, struct wire_str id)
 {
     return api_is_allowed(call->ctx, ACL_DESCRIBE, ACL_GROUP, id);

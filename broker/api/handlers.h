@@ -114,6 +114,7 @@ void api_group_call(struct request *request);
 void api_group_deletion_call(struct request *request);
 void api_group_call_with_topics(struct request *request);
 void api_streams_group_heartbeat(struct request *request);
+void api_reset_offsets(struct request *request);
 void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);
 void api_relay(struct request *request);

@@ -112,7 +112,7 @@ static void conn_update_tenant(struct conn *conn)
     struct scheduler_client *old = conn->client;
     conn->client =
         scheduler_client_new(conn->server->env, is_anonymous ? name.text : conn->principal->text);
-    scheduler_client_unref(old);
+    scheduler_client_close(old);
 }
 
 void conn_set_principal(struct conn *conn, struct principal *principal)
@@ -739,7 +739,7 @@ static void conn_free(struct conn *conn)
     list_remove(&conn->node);
     authentication_free(conn);
     principal_unref(conn->principal);
-    scheduler_client_unref(conn->client);
+    scheduler_client_close(conn->client);
     memory_account_unref(conn->account);
     env_timer_cancel(conn->server->env, &conn->throttle);
     mem_free(conn);

@@ -43,6 +43,8 @@ static const struct audit_action {
     {"deleted group ", "delete_group"},
     {"deleted some offsets ", "delete_offsets"},
     {"deleted from group ", "delete_offsets"},
+    {"paused group ", "pause_group"},
+    {"reset the offsets ", "reset_offsets"},
     {"requested for share group ", "alter_share_offsets"},
     {"fenced the producer ", "fence_producer"},
     {"wrote a commit marker ", "write_marker"},

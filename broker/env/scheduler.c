@@ -90,6 +90,19 @@ void scheduler_client_unref(struct scheduler_client *client)
     }
 }
 
+void scheduler_client_close(struct scheduler_client *client)
+{
+    if (client != NULL) {
+        client->is_closed = true;
+    }
+    scheduler_client_unref(client);
+}
+
+bool scheduler_client_is_closed(const struct scheduler_client *client)
+{
+    return client->is_closed;
+}
+
 void scheduler_client_set_priority(struct scheduler_client *client, bool has_priority)
 {
     client->has_priority = has_priority;

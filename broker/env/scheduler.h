@@ -27,6 +27,9 @@ struct scheduler_client;
 struct scheduler_client *scheduler_client_new(struct env *env, const char *tenant);
 struct scheduler_client *scheduler_client_ref(struct scheduler_client *client);
 void scheduler_client_unref(struct scheduler_client *client);
+/* Drops the reference of the client's connection, which has closed or logged in again. */
+void scheduler_client_close(struct scheduler_client *client);
+bool scheduler_client_is_closed(const struct scheduler_client *client);
 /* A client with priority is another node. Its turns do not wait for those of other clients. */
 void scheduler_client_set_priority(struct scheduler_client *client, bool has_priority);
 bool scheduler_client_has_priority(const struct scheduler_client *client);

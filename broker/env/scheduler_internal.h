@@ -34,6 +34,7 @@ struct scheduler_client {
     struct turn *first_turn;
     struct heap later_turns;
     int64_t measured_us; /* For scheduler_take_measured_us(). */
+    bool is_closed;
     bool has_priority;
     bool last_turn_was_long;
     char *quota_user; /* NULL unless a request_percentage quota applies. */

@@ -5,19 +5,13 @@
  */
 #include "broker/server/server_internal.h"
 #include "common/wire/messages/alter_deleted_topic.h"
-#include "common/wire/messages/consumer_protocol_assignment.h"
-#include "common/wire/messages/consumer_protocol_subscription.h"
 #include "common/wire/messages/create_partitions.h"
 #include "common/wire/messages/delete_groups.h"
 #include "common/wire/messages/delete_records.h"
 #include "common/wire/messages/delete_topics.h"
-#include "common/wire/messages/heartbeat.h"
-#include "common/wire/messages/join_group.h"
-#include "common/wire/messages/leave_group.h"
 #include "common/wire/messages/offset_delete.h"
 #include "common/wire/messages/offset_fetch.h"
-#include "common/wire/messages/sync_group.h"
-#include "tests/broker/consumer_group_fixture.h"
+#include "tests/broker/classic_member_fixture.h"
 #include "tests/support/test_main.h"
 
 enum { NO_OFFSET = -1, ALL = 0xf };
@@ -103,140 +97,19 @@ static void while_unloaded(void (*change)())
     wait_ms(f, 200);
 }
 
-/* A dynamic member of the classic protocol, with a connection of its own. */
-struct classic {
-    struct raw_conn *conn;
-    const char *assignor;
-    struct wire_str topics[2];
-    struct wire_str id;
-    int32_t generation;
-    int32_t request_id; /* Of its JoinGroup request. */
-};
-
-static struct classic new_classic(const char *assignor)
-{
-    return (struct classic){.conn = raw_conn_new(f->broker),
-                            .assignor = assignor,
-                            .topics = {wire_str("orders"), wire_str("t")},
-                            .id = wire_str("")};
-}
-
-static struct wire_bytes with_version(const struct wire_message *schema, const void *value)
-{
-    LOCAL_WIRE_OUT(out);
-    wire_put_i16(&out, 0);
-    assert_int_equal(wire_encode(schema, 0, value, &out), ERR_NONE);
-    return (struct wire_bytes){arena_dup(&f->arena, out.bytes.data, out.bytes.size),
-                               (int32_t)out.bytes.size};
-}
-
-static void send_join(struct classic *c)
-{
-    struct consumer_protocol_subscription subscription = {
-        .topics = {c->topics, 2}, .generation_id = -1, .rack_id = WIRE_STR_NULL};
-    struct join_group_request_protocol protocol = {
-        wire_str(c->assignor), with_version(&wire_consumer_protocol_subscription, &subscription)};
-    struct join_group_request *request = request_new(WIRE_JOIN_GROUP, &f->arena);
-    request->group_id = wire_str("g");
-    request->session_timeout_ms = 1'000'000;
-    request->rebalance_timeout_ms = REBALANCE_TIMEOUT_MS;
-    request->member_id = c->id;
-    request->protocol_type = wire_str("consumer");
-    request->protocols.items = &protocol;
-    request->protocols.count = 1;
-    c->request_id = raw_conn_send(c->conn, WIRE_JOIN_GROUP, 3, request);
-    wait_ms(f, 100);
-}
-
-static void await_join(struct classic *c)
-{
-    const struct join_group_response *response =
-        raw_conn_receive(c->conn, WIRE_JOIN_GROUP, 3, c->request_id, &f->arena);
-    assert_int_equal(response->error_code, KAFKA_NONE);
-    c->id = response->member_id;
-    c->generation = response->generation_id;
-}
-
-static struct sync_group_request_assignment plan_for(const struct classic *c, int orders)
-{
-    struct consumer_protocol_assignment_assigned_partition topics[] = {
-        {.topic = wire_str("orders")}, {wire_str("t"), {&(int32_t){0}, 1}}};
-    topics->partitions.count = list_partitions(f, orders, &topics->partitions.items);
-    struct consumer_protocol_assignment value = {{topics, 2}, {(const uint8_t *)"data", 4}};
-    return (struct sync_group_request_assignment){
-        c->id, with_version(&wire_consumer_protocol_assignment, &value)};
-}
-
-/* Returns the partitions that the member receives. "t" is OTHER_TOPIC. */
-static int send_sync(const struct classic *c, struct sync_group_request_assignment *plan,
-                     int32_t count)
-{
-    struct sync_group_request *request = request_new(WIRE_SYNC_GROUP, &f->arena);
-    request->group_id = wire_str("g");
-    request->generation_id = c->generation;
-    request->member_id = c->id;
-    request->assignments.items = plan;
-    request->assignments.count = count;
-    const struct sync_group_response *response =
-        raw_conn_call(c->conn, WIRE_SYNC_GROUP, 2, request, &f->arena);
-    assert_int_equal(response->error_code, KAFKA_NONE);
-    struct wire_in in = wire_in_of(response->assignment.data, (size_t)response->assignment.size);
-    struct consumer_protocol_assignment value;
-    assert_int_equal(wire_get_i16(&in), 0);
-    assert_int_equal(wire_decode(&wire_consumer_protocol_assignment, 0, &in, &value, &f->arena),
-                     ERR_NONE);
-    assert_true(count == 0 || value.user_data.size == 4);
-    int mask = 0;
-    FOR_EACH_ITEM(topic, value.assigned_partitions) {
-        FOR_EACH_ITEM(partition, topic->partitions) {
-            mask |= (wire_str_is(topic->topic, "orders") ? 1 : OTHER_TOPIC) << *partition;
-        }
-    }
-    return mask;
-}
-
-/* The only member joins, and proposes the partitions `orders` and t-0 for itself. */
-static int rebalance(struct classic *c, int orders)
-{
-    send_join(c);
-    await_join(c);
-    struct sync_group_request_assignment plan = plan_for(c, orders);
-    return send_sync(c, &plan, 1);
-}
-
-static enum kafka_error beat(const struct classic *c)
-{
-    struct heartbeat_request request = {wire_str("g"), c->generation, c->id, WIRE_STR_NULL};
-    const struct heartbeat_response *response =
-        raw_conn_call(c->conn, WIRE_HEARTBEAT, 2, &request, &f->arena);
-    return response->error_code;
-}
-
-static enum kafka_error commit_as(const struct classic *c, int partitions)
-{
-    return commit(f, 8, wire_str_dup(&f->arena, c->id), c->generation, partitions);
-}
-
-static void leave(struct classic *c)
-{
-    call(f, WIRE_LEAVE_GROUP, 2,
-         &(struct leave_group_request){.group_id = wire_str("g"), .member_id = c->id});
-    RELEASE_AND_NULL(raw_conn_free, c->conn);
-}
-
 static void an_added_partition_disturbs_no_member(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
     grow(5);
-    assert_int_equal(beat(&c), KAFKA_NONE);
-    assert_int_equal(commit_as(&c, 0x1), KAFKA_NONE);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_NONE);
+    assert_int_equal(classic_commit(&c, 0x1), KAFKA_NONE);
     assert_int_equal(start_of("orders", 3), NO_OFFSET);
     assert_int_equal(start_of("orders", 4), 0);
     assert_int_equal(start_of("orders", 5), NO_OFFSET);
-    assert_int_equal(commit_as(&c, 0x10), KAFKA_NONE);
+    assert_int_equal(classic_commit(&c, 0x10), KAFKA_NONE);
     assert_int_equal(start_of("orders", 4), 7);
-    leave(&c);
+    classic_leave(&c);
 }
 
 static void add_partition()
@@ -249,12 +122,12 @@ static void a_group_between_runs_needs_neither_offsets_nor_a_coordinator(void **
     EXPECT(JOIN(f, "a"), 2, ALL);
     EXPECT(heartbeat(f, "a", -1, NO_LIST), -1, NO_LIST);
     while_unloaded(add_partition);
-    struct classic c = new_classic("range");
-    rebalance(&c, 0x1f);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, 0x1f);
     reload(f);
     assert_int_equal(start_of("orders", 3), NO_OFFSET);
     assert_int_equal(start_of("orders", 4), 0);
-    leave(&c);
+    classic_leave(&c);
 }
 
 static void a_new_group_follows_its_own_setting(void **state UNUSED)
@@ -284,10 +157,10 @@ static void offsets_alone_subscribe_from_the_first_commit(void **state UNUSED)
 
 static void a_deleted_group_leaves_nothing(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
+    struct classic c = classic_new(f, "range");
     c.topics[1] = wire_str("not UTF-8: \xff");
-    rebalance(&c, ALL);
-    leave(&c);
+    classic_rebalance(&c, ALL);
+    classic_leave(&c);
     grow(5);
     struct wire_str id = wire_str("g");
     call(f, WIRE_DELETE_GROUPS, 2, &(struct delete_groups_request){{&id, 1}});
@@ -402,18 +275,18 @@ static void a_listing_names_each_topic_once(void **state UNUSED)
 /* The offsets' retention is two minutes, and they are checked every 70 seconds. */
 static void an_unsubscribed_topic_leaves_the_listing(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
-    assert_int_equal(commit_as(&c, 0x1), KAFKA_NONE);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
+    assert_int_equal(classic_commit(&c, 0x1), KAFKA_NONE);
     delete_orders();
     create_topic(f, "orders", 1);
     c.topics[0] = wire_str("other");
-    rebalance(&c, 0);
+    classic_rebalance(&c, 0);
     assert_string_equal(listing(), " orders-0=0");
     wait_ms(f, 280'000);
     assert_string_equal(listed(f), "classic Stable");
     assert_string_equal(listing(), "");
-    leave(&c);
+    classic_leave(&c);
 }
 
 static void deleting_one_offset_skips_no_other_partition(void **state UNUSED)
@@ -431,36 +304,36 @@ static void deleting_one_offset_skips_no_other_partition(void **state UNUSED)
 
 static void a_leader_may_assign_a_partition_that_the_coordinator_lacks(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
-    rebalance(&c, 0x1f);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, 0x1f);
     assert_int_equal(start_of("orders", 4), 0);
     assert_int_equal(start_of("orders", 5), NO_OFFSET);
-    leave(&c);
+    classic_leave(&c);
 }
 
 static void a_running_member_picks_up_a_topic_within_ten_minutes(void **state UNUSED)
 {
     create_topic(f, "earlier", 1);
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
     create_topic(f, "late", 1);
     c.topics[1] = wire_str("earlier");
-    rebalance(&c, ALL);
+    classic_rebalance(&c, ALL);
     wait_ms(f, 30'000);
     create_topic(f, "recent", 1);
     for (int i = 0; i < 2; i++) { /* Idle connections would be closed. */
         wait_ms(f, 295'000);
-        assert_int_equal(beat(&c), KAFKA_NONE);
+        assert_int_equal(classic_heartbeat(&c), KAFKA_NONE);
         assert_string_equal(listed(f), "classic Stable");
     }
     reload(f);
     c.topics[0] = wire_str("recent");
     c.topics[1] = wire_str("late");
-    rebalance(&c, ALL);
+    classic_rebalance(&c, ALL);
     assert_int_equal(start_of("recent", 0), 0);
     assert_int_equal(start_of("late", 0), NO_OFFSET);
     assert_int_equal(start_of("earlier", 0), NO_OFFSET);
-    leave(&c);
+    classic_leave(&c);
 }
 
 static void a_pattern_picks_up_its_first_topic(void **state UNUSED)
@@ -478,15 +351,15 @@ static void a_pattern_picks_up_its_first_topic(void **state UNUSED)
 
 static void a_new_run_picks_up_nothing(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
-    leave(&c);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
+    classic_leave(&c);
     create_topic(f, "recent", 1);
-    c = new_classic("range");
+    c = classic_new(f, "range");
     c.topics[1] = wire_str("recent");
-    rebalance(&c, ALL);
+    classic_rebalance(&c, ALL);
     assert_int_equal(start_of("recent", 0), NO_OFFSET);
-    leave(&c);
+    classic_leave(&c);
 }
 
 /* The offsets' retention is two minutes, and they are checked every 70 seconds. */
@@ -645,16 +518,16 @@ static void kafka_streams_joins_again_once(void **state UNUSED)
  * SyncGroup. Its connection is then older than they are. */
 static void a_new_run_of_kafka_streams_stays(void **state UNUSED)
 {
-    struct classic c = new_classic("stream");
-    rebalance(&c, ALL);
-    leave(&c);
+    struct classic c = classic_new(f, "stream");
+    classic_rebalance(&c, ALL);
+    classic_leave(&c);
     recreate();
-    c = new_classic("stream");
-    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    c = classic_new(f, "stream");
+    assert_int_equal(classic_rebalance(&c, ALL), ALL | OTHER_TOPIC);
     wait_ms(f, 100);
-    assert_int_equal(beat(&c), KAFKA_NONE);
-    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
-    leave(&c);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_NONE);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
+    classic_leave(&c);
 }
 
 static void a_consumer_group_member_gives_up_a_recreated_topic(void **state UNUSED)
@@ -679,19 +552,19 @@ static void a_consumer_group_member_gives_up_a_recreated_topic(void **state UNUS
 static void a_classic_member_of_a_consumer_group_gives_it_up_too(void **state UNUSED)
 {
     assert_int_equal(JOIN(f, "a", .regex = "none").error, KAFKA_NONE);
-    struct classic c = new_classic("range");
+    struct classic c = classic_new(f, "range");
     int received[3];
     for (int i = 0; i < 3; i++) {
         if (i == 1) {
             recreate();
         }
         wait_ms(f, 2000);
-        send_join(&c);
-        await_join(&c);
-        received[i] = send_sync(&c, NULL, 0) & ALL;
+        classic_send_join(&c);
+        classic_await_join(&c);
+        received[i] = classic_sync(&c, NULL, 0) & ALL;
     }
     assert_memory_equal(received, ((int[]){ALL, 0, ALL}), sizeof received);
-    leave(&c);
+    classic_leave(&c);
 }
 
 TEST_MAIN()

@@ -7,7 +7,7 @@ program(sim
     checkers/offset_commits.c checkers/fencing.c checkers/replica_state.c checkers/replica_log_consistency.c
     checkers/erasure.c checkers/pipelining.c checkers/decisions.c checkers/metadata_responses.c
     checkers/idle_fetches.c checkers/fetch_paths.c ../broker/fetch_path_oracle.c checkers/remote_reads.c checkers/producer_expiry.c
-    checkers/compaction.c workloads/undelete.c workloads/newborn.c workloads/key_deleter.c checkers/link_faults.c
+    checkers/compaction.c workloads/undelete.c workloads/newborn.c workloads/group_reset.c workloads/key_deleter.c checkers/link_faults.c
     checkers/transactions.c workloads/txn_admin.c workloads/txn_producer.c workloads/txn_consumer.c
     checkers/capacity.c checkers/metadata.c checkers/isr.c checkers/strays.c workloads/client.c workloads/workload_process.c workloads/admin.c
     workloads/rebalancer.c workloads/rebalancer_classic.c workloads/rebalancer_streams.c checkers/partition_ownership.c
@@ -54,6 +54,7 @@ add_test(NAME sim_disk_loss COMMAND sim --disk-loss --servers 4 --seed 1 --count
 add_test(NAME sim_undelete COMMAND sim --undelete --seed 4 --count 4)
 set_tests_properties(sim_undelete PROPERTIES TIMEOUT 300)
 add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count 2)
+add_test(NAME sim_group_resets COMMAND sim --group-resets --seed 1 --count 2)
 add_test(NAME sim_producer_expiry COMMAND sim --producer-expiry --seed 1 --count 2)
 set_tests_properties(sim_producer_expiry PROPERTIES TIMEOUT 300)
 add_test(NAME sim_growth COMMAND sim --growth --seed 1 --count 2)

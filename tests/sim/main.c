@@ -45,6 +45,7 @@ struct arguments {
     bool hung_disk;
     bool producer_expiry;
     bool growth;
+    bool group_resets;
     bool old_disks;
     bool epoch_jumps;
     bool clock_jumps;
@@ -129,6 +130,8 @@ static int usage(void)
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --producer-expiry  let producers expire while servers restart and replicas move\n"
           "                 (default: in a further cluster with every 41st seed)\n"
+          "  --group-resets reset the offsets of a running group\n"
+          "                 (default: in a further cluster with 4 of every 41 seeds)\n"
           "  --old-disks    restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
           "  --end-at-loss  end a run at its first excused loss, and check what recovers without\n"
@@ -168,6 +171,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--full-follower", &a->full_follower},
         {"--hung-disk", &a->hung_disk},
         {"--producer-expiry", &a->producer_expiry},
+        {"--group-resets", &a->group_resets},
         {"--growth", &a->growth},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
@@ -325,6 +329,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu boots without a disk, %llu quorums of empty controllers",
            (unsigned long long)t->boots_without_disk, (unsigned long long)t->false_quorums);
     printf("; %llu undeletes", (unsigned long long)t->undeletes);
+    printf("; %" PRIu64 " group resets", t->group_resets);
     printf("; %llu confirmed purges", (unsigned long long)t->confirmed_purges);
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
@@ -385,6 +390,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.full_follower = a->full_follower;
     options.link_faults = a->link_faults;
     options.hung_disk = a->hung_disk;
+    options.group_resets = a->group_resets;
     options.growth = a->growth;
     options.producer_expiry = a->producer_expiry;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",

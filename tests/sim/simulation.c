@@ -63,6 +63,8 @@ enum {
     DISASTER_PERIOD_SEEDS = 29,
     DISASTER_SEEDS = 3,
     SCENARIO_PERIOD_SEEDS = 41,
+    GROUP_RESET_SEEDS = 4,
+    GROUP_RESET_START_MS = 20000, /* Random faults would leave time for few resets. */
     DIR_MOVES_EVERY_SEEDS = 5,
     UNDELETE_PERIOD_SEEDS = 31,
     UNDELETE_SEEDS = 5,
@@ -384,6 +386,16 @@ static void add_producer_expiry_actors(struct simulation *run)
     }
 }
 
+static void add_group_reset_actors(struct simulation *run)
+{
+    simulation_add_actor(run, admin_new(run));
+    simulation_add_actor(run, newborn_workload_new(run));
+    simulation_add_actor(run, offline_partitions_new(run));
+    if (run->server_count > 1) {
+        simulation_add_actor(run, preferred_election_new(run));
+    }
+}
+
 static void add_deleting_actors(struct simulation *run)
 {
     simulation_add_actor(run, undelete_workload_new(run));
@@ -467,6 +479,8 @@ static void add_actors(struct simulation *run, bool is_restoring)
         add_script_actors(run);
     } else if (run->producer_expiry) {
         add_producer_expiry_actors(run);
+    } else if (run->resets_groups) {
+        add_group_reset_actors(run);
     } else {
         (is_restoring ? add_restore_actors : make_actors)(run);
     }
@@ -482,7 +496,8 @@ static bool has_usual_faults(const struct simulation_options *options)
 {
     return !options->quorum && !options->blackouts && !options->full_follower &&
            !options->link_faults && !options->hung_disk && !options->producer_expiry &&
-           !options->growth && options->scenario == SCENARIO_NONE && options->script == NULL;
+           !options->growth && !options->group_resets && options->scenario == SCENARIO_NONE &&
+           options->script == NULL;
 }
 
 static void choose_handover_faults(struct simulation *run, const struct simulation_options *options)
@@ -532,6 +547,7 @@ static void apply_options(struct simulation *run, const struct simulation_option
     run->link_faults = options->link_faults;
     run->hung_disk = options->hung_disk;
     run->producer_expiry = options->producer_expiry;
+    run->resets_groups = options->group_resets;
     run->grows = options->growth;
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
@@ -561,7 +577,8 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         store_scenario_init(run, options->scenario);
     }
     bool has_all_workloads = generation == 0 && !options->quorum && !options->link_faults &&
-                             run->scenario == NULL && !run->producer_expiry && !run->grows;
+                             run->scenario == NULL && !run->producer_expiry && !run->grows &&
+                             !run->resets_groups;
     if (has_all_workloads && (options->transactions || disaster != NULL ||
                               options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
         run->transactions = txn_history_new(&run->status);
@@ -838,6 +855,10 @@ static void run_fault_phase(struct simulation *run)
         if (run->mirrors != NULL && random_chance(run, 80)) {
             sim_run_until(run->sim, has_mirror_topics, run, MIRROR_START_MS, 0);
         }
+        if (run->resets_groups) {
+            sim_run_until(run->sim, check_invariants, run, random_below(run, GROUP_RESET_START_MS),
+                          0);
+        }
         int64_t clocks_ms = begin_clock_faults(run);
         faults_begin(run);
         int64_t min_ms = faults_store_begin(run);
@@ -854,7 +875,8 @@ static void run_fault_phase(struct simulation *run)
             missing_disks_begin(run);
         }
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
-        int64_t for_ms = (run->favors_handovers ? 15000 : 2000) + random_below(run, max_ms);
+        int64_t for_ms = (run->favors_handovers || run->resets_groups ? 15000 : 2000) +
+                         random_below(run, max_ms);
         for_ms += healing_scenario_begin(run);
         sim_run_until(run->sim, must_end_faults, run, for_ms > min_ms ? for_ms : min_ms, 0);
     }
@@ -1044,11 +1066,26 @@ static void run_growth(const struct simulation_options *given, struct run_stats 
     }
 }
 
+static void run_group_resets(const struct simulation_options *given, struct run_stats *stats,
+                             struct simulation_result *result)
+{
+    struct simulation_options options = {.seed = given->seed,
+                                         .max_events = given->max_events,
+                                         .servers = given->servers,
+                                         .group_resets = true,
+                                         .sink = given->sink};
+    if (given->group_resets ||
+        (has_usual_faults(given) && given->seed % SCENARIO_PERIOD_SEEDS < GROUP_RESET_SEEDS)) {
+        (void)run_cluster(&options, NULL, NULL, stats, result);
+    }
+}
+
 void simulation_run(const struct simulation_options *options, struct run_stats *stats,
                     struct simulation_result *result)
 {
     *result = (struct simulation_result){0};
-    if (options->scenario == SCENARIO_NONE && !options->producer_expiry && !options->growth) {
+    if (options->scenario == SCENARIO_NONE && !options->producer_expiry && !options->growth &&
+        !options->group_resets) {
         run_ordinary_clusters(options, stats, result);
     }
     if (!result->failed && !result->has_ended_early) {
@@ -1059,6 +1096,9 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
     }
     if (!result->failed && !result->has_ended_early) {
         run_growth(options, stats, result);
+    }
+    if (!result->failed && !result->has_ended_early) {
+        run_group_resets(options, stats, result);
     }
     stats->seeds++;
     stats->excused_seeds += result->has_excused_loss;

@@ -283,6 +283,7 @@ struct simulation {
     bool misses_disks;  /* Servers boot without their disks. */
     /* The run is that of checkers/producer_expiry.c. */
     bool producer_expiry;
+    bool resets_groups; /* The run is that of workloads/group_reset.c. */
     bool grows; /* The run is that of checkers/growth.c, and sets no replication settings. */
     struct growth *growth;
     int servers_without_disks;
@@ -376,6 +377,7 @@ struct simulation_options {
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool producer_expiry;                      /* Run only checkers/producer_expiry.c. */
+    bool group_resets;                         /* Run only workloads/group_reset.c. */
     bool growth;                               /* Run only checkers/growth.c. */
     bool damage;                               /* Damage batches with every seed. */
     bool end_at_loss;                          /* No operator acts on an excused loss. */

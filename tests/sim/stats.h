@@ -177,6 +177,7 @@ struct run_stats {
     uint64_t reassignments; /* Reassignments started or cancelled. */
     uint64_t confirmed_purges;
     uint64_t undeletes;
+    uint64_t group_resets;
     uint64_t boots_without_disk;
     uint64_t false_quorums; /* Times that all controllers were formatted again. */
     uint64_t dir_moves;     /* Moves between log directories started or cancelled. */

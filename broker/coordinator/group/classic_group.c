@@ -199,11 +199,24 @@ static enum kafka_error remove_members(struct group *base)
     return KAFKA_NONE;
 }
 
+/* The log may have rejected the record when the last member left. A new coordinator would then
+ * load that member, and accept its commit of a position from before a reset. */
+static void store_empty(struct group *base)
+{
+    struct classic_group *group = base->membership;
+    if (group->generation > 0) {
+        group_store_empty(group);
+    }
+}
+
 static const struct withdrawal_protocol withdrawal = {
     .is_supported = classic_withdrawal_is_supported,
     .is_released = classic_withdrawal_is_released,
     .needs_removal = classic_withdrawal_needs_removal,
-    .remove_members = remove_members};
+    .remove_members = remove_members,
+    .can_pause = classic_withdrawal_can_pause,
+    .is_paused = classic_withdrawal_is_paused,
+    .store_empty = store_empty};
 
 const struct group_type classic_group_type = {.name = "classic",
                                               .states = state_names,

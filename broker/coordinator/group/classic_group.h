@@ -93,6 +93,7 @@ struct classic_group {
     bool joined_during_delay;
     bool storing_assignment;
     uint64_t withdrawn_serial; /* The withdrawal whose topics the assignment lacks, or 0. */
+    uint64_t paused_serial;    /* The same, if no member had positions when it joined. */
 };
 
 extern const struct group_type classic_group_type;

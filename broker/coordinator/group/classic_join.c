@@ -236,6 +236,12 @@ static void on_metadata_stored(struct group_write *write, enum kafka_error error
     }
 }
 
+void group_store_empty(struct classic_group *group)
+{
+    ASSERT(group->state == GROUP_EMPTY);
+    group_store_state(group, on_metadata_stored, NULL);
+}
+
 static void complete_join(struct classic_group *group)
 {
     struct groups *service = group->shard->service;
@@ -258,7 +264,7 @@ static void complete_join(struct classic_group *group)
         set_text(&group->protocol_name, NULL);
         group_set_state(group, GROUP_EMPTY);
         subscriptions_end_run(group->base);
-        group_store_state(group, on_metadata_stored, NULL);
+        group_store_empty(group);
         return;
     }
     ASSERT(leader != NULL && leader->joining);

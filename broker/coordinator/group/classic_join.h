@@ -15,3 +15,5 @@ void group_fill_join_error(struct coordinator_call *call, enum kafka_error error
 void group_respond_join(struct member *member, enum kafka_error error);
 
 void group_set_state(struct classic_group *group, enum group_state state);
+/* Writes the record of an empty group, and logs a failure. */
+void group_store_empty(struct classic_group *group);

@@ -101,7 +101,7 @@ static void store_assignment(struct classic_group *group, const struct sync_grou
     }
     group->base->subscriptions.updated_version = 0;
     recreated_topics_update(group->base);
-    group->withdrawn_serial = group->base->withdrawal != NULL ? group->base->withdrawal->serial : 0;
+    classic_withdrawal_note_assignment(group);
     FOR_EACH_ITEM(assignment, request->assignments) {
         struct member *member = member_find(group, assignment->member_id);
         if (member != NULL) { /* The assignment may include members that have left. */
@@ -214,7 +214,10 @@ static void check_topics(struct member *member, const struct coordinator_call *c
     recreated_topics_update(group->base);
     classic_withdrawal_note_request(member, call);
     if (classic_withdrawal_needs_rebalance(group)) {
-        group_events_add(group->base, (struct group_trigger){.kind = TRIGGER_TOPICS_CHANGED});
+        group_events_add(group->base,
+                         (struct group_trigger){.kind = group->base->withdrawal->is_for_reset
+                                                            ? TRIGGER_OTHER
+                                                            : TRIGGER_TOPICS_CHANGED});
         group_rebalance(group, "the members must fetch the offsets of a topic anew");
     }
 }

@@ -20,12 +20,14 @@ bool classic_withdrawal_needs_removal(const struct group *base)
 }
 
 /* Most clients keep their positions when they get a new member ID. Kafka Streams does not, so a
- * member that was never sent an assignment has none. */
+ * member that was never sent an assignment has none. A reset has not happened yet while it holds
+ * the withdrawal, so even a recent member may have positions from before it. */
 static bool may_have_positions(const struct member *member)
 {
     const struct group *base = member->group->base;
     bool was_loaded = member->joined_ms == 0;
-    if (!was_loaded && member->connected_ms > base->withdrawal->cause_ms) {
+    if (!was_loaded && member->connected_ms > base->withdrawal->cause_ms &&
+        !withdrawal_is_held(base)) {
         return false;
     }
     return classic_withdrawal_needs_removal(base)
@@ -47,6 +49,43 @@ bool classic_withdrawal_is_released(const struct group *base)
     const struct classic_group *group = base->membership;
     return (group->state == GROUP_COMPLETING_REBALANCE || classic_withdrawal_needs_removal(base)) &&
            have_all_released(group);
+}
+
+/* The coordinator cannot remove partitions from an assignment in another format. */
+bool classic_withdrawal_can_pause(const struct group *base)
+{
+    const struct classic_group *group = base->membership;
+    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
+        LOCAL_ARENA(arena);
+        struct embedded_assignment decoded;
+        struct wire_bytes assignment = {member->assignment, member->assignment_size};
+        if (assignment.size > 0 && !embedded_assignment_read(assignment, &arena, &decoded)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A heartbeat in the first generation without the topics is not enough. A cooperative member
+ * receives generation 6, heartbeats from another thread, and only then commits what it revokes. It
+ * joins generation 7 after that commit. */
+bool classic_withdrawal_is_paused(const struct group *base, const char **awaited)
+{
+    const struct classic_group *group = base->membership;
+    if (group->state == GROUP_PREPARING_REBALANCE) {
+        const struct member *absent =
+            LIST_FIND(member, &group->members, const struct member, node, !member->joining);
+        *awaited = absent != NULL ? absent->id : NULL;
+    }
+    return group->state == GROUP_STABLE && group->paused_serial == base->withdrawal->serial;
+}
+
+void classic_withdrawal_note_assignment(struct classic_group *group)
+{
+    const struct withdrawal *withdrawal = group->base->withdrawal;
+    group->withdrawn_serial = withdrawal != NULL ? withdrawal->serial : 0;
+    group->paused_serial =
+        withdrawal_is_held(group->base) && have_all_released(group) ? group->withdrawn_serial : 0;
 }
 
 struct wire_bytes classic_withdrawal_filter(struct classic_group *group,
@@ -95,6 +134,9 @@ void classic_withdrawal_note_request(struct member *member, const struct coordin
 bool classic_withdrawal_needs_rebalance(const struct classic_group *group)
 {
     const struct withdrawal *withdrawal = group->base->withdrawal;
-    return withdrawal != NULL && !classic_withdrawal_needs_removal(group->base) &&
-           (group->withdrawn_serial != withdrawal->serial || have_all_released(group));
+    if (withdrawal == NULL || classic_withdrawal_needs_removal(group->base) ||
+        (withdrawal_is_held(group->base) && group->paused_serial == withdrawal->serial)) {
+        return false;
+    }
+    return group->withdrawn_serial != withdrawal->serial || have_all_released(group);
 }

@@ -5,6 +5,7 @@
 #include "broker/coordinator/group/classic_sync.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/group_statistics.h"
+#include "broker/coordinator/group/offset_reset.h"
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "broker/metadata/stored_tables.h"
@@ -224,6 +225,7 @@ void groups_submit(struct groups *groups, struct coordinator_call *call)
         {WIRE_OFFSET_COMMIT, group_offset_commit},
         {WIRE_TXN_OFFSET_COMMIT, group_txn_offset_commit},
         {WIRE_RESTORE_OFFSETS, restore_offsets},
+        {WIRE_RESET_OFFSETS, offset_reset_handle},
         {WIRE_OFFSET_FETCH, group_offset_fetch},
         {WIRE_OFFSET_DELETE, group_offset_delete},
         {WIRE_LIST_GROUPS, group_list},

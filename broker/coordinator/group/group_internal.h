@@ -17,6 +17,8 @@
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_commit_value.h"
 
+struct audit_batch;
+
 /* The error for a new member whose client has no memory left. The Java client (4.3.1) and
  * librdkafka (2.15) retry it after a backoff, whereas GROUP_MAX_SIZE_REACHED is fatal to them. */
 #define GROUP_NO_MEMORY_FOR_MEMBER KAFKA_COORDINATOR_LOAD_IN_PROGRESS
@@ -117,6 +119,13 @@ struct group_shard {
     int64_t loaded_ms;      /* The same moment, in monotonic time. */
 };
 
+/* The last commit of a client that is neither a member nor an admin tool. */
+struct outside_commit {
+    struct scheduler_client *client; /* A reference, or NULL. */
+    int64_t at_ms;                   /* Monotonic. */
+    bool is_transactional;
+};
+
 struct group {
     char *id;
     struct group_shard *shard;
@@ -131,6 +140,7 @@ struct group {
     struct group_events events;
     struct group_offsets offsets;
     struct group_subscriptions subscriptions;
+    struct outside_commit outside_commit;
     struct withdrawal *withdrawal;    /* NULL unless one is in progress (withdrawal.h). */
     int64_t restored_end_offset;      /* After the last record of held_offsets_restore. */
     int64_t restored_version;         /* The rename_version at its last completion. */
@@ -348,6 +358,11 @@ struct wire_str group_not_found_message(struct coordinator_call *call, struct gr
 
 void group_offset_commit(struct groups *service, struct coordinator_call *call);
 void group_txn_offset_commit(struct groups *service, struct coordinator_call *call);
+/* Writes the offsets of a ResetOffsets request, all or none, whatever members the group has, and
+ * completes the call. The shard must be active. `audit` is written with them, and left empty. */
+void group_commit_reset(struct groups *service, struct coordinator_call *call,
+                        struct audit_batch *audit,
+                        void (*fail)(struct coordinator_call *call, enum kafka_error error));
 void group_restore_offsets(struct groups *service, struct coordinator_call *call);
 void group_offset_delete(struct groups *service, struct coordinator_call *call);
 void group_offset_fetch(struct groups *service, struct coordinator_call *call);

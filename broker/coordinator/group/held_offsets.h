@@ -28,3 +28,7 @@ void held_offsets_save(struct coordinator_batch *batch, const struct group *grou
                        const struct committed_offset *offset);
 /* Moves the offsets of undeleted topics back. Returns false until that is committed. */
 bool held_offsets_restore(struct group *group);
+/* Returns the newest offset outside a transaction, or -1 if there is none or it is hidden. `offset`
+ * may be NULL. */
+int64_t held_offsets_latest_of(const struct committed_offset *offset,
+                               const struct image_topic *current);

@@ -20,6 +20,7 @@
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_commit_value.h"
+#include "common/wire/messages/reset_offsets.h"
 #include "common/wire/messages/restore_offsets.h"
 #include "common/wire/messages/txn_offset_commit.h"
 #include "common/wire/mirror.h"
@@ -69,7 +70,7 @@ struct commit {
     struct wire_str group_id;
     struct committer committer;
     bool uses_topic_ids;
-    bool needs_no_membership; /* The sender is a restoring broker or a mirror. */
+    bool needs_no_membership; /* The sender is a restoring broker, a mirror or a reset. */
     const struct offset_commit_request_mirror *mirror; /* NULL unless the sender is one. */
     bool has_group_errors; /* The version has GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
     int64_t retention_ms;
@@ -90,6 +91,7 @@ struct commit {
     bool is_from_tool;
     int32_t reset_count;
     struct bytes resets; /* Describes the first few. */
+    struct audit_batch *audit; /* The lines of a ResetOffsets request, or NULL. */
 };
 
 static void begin_commit(struct commit *commit)
@@ -405,7 +407,7 @@ static enum kafka_error write_records(struct commit *commit)
      * partition from the group. It is also not a reset, and does not end a reported refusal; both
      * would already have been announced. */
     bool may_share = commit->records.count > 0 && !commit->committer.transactional &&
-                     !commit->has_new_offset && commit->reset_count == 0 &&
+                     !commit->has_new_offset && commit->reset_count == 0 && commit->audit == NULL &&
                      (commit->group->events.refused.error == KAFKA_NONE ||
                       commit->group->events.refused.kind != WRITE_COMMIT);
     size_t max_bytes = commit->string_bytes + commit->records.count * RECORD_OVERHEAD_MAX_BYTES;
@@ -433,10 +435,27 @@ static enum kafka_error refuse_too_large(struct commit *commit)
     return group_events_append(&commit->batch, commit->group, commit->group_id, WRITE_COMMIT);
 }
 
+static void note_outside_commit(const struct commit *commit, const struct coordinator_call *call)
+{
+    if (commit->committer.generation >= 0 || commit->needs_no_membership || commit->is_from_tool ||
+        commit->records.count == 0) {
+        return;
+    }
+    struct group *group = group_find(group_shard_of(commit->batch.shard), commit->group_id);
+    if (group != NULL) {
+        struct scheduler_client *previous = group->outside_commit.client;
+        group->outside_commit = (struct outside_commit){scheduler_client_ref(call->client),
+                                                        env_now_ms(commit->service->env),
+                                                        commit->committer.transactional};
+        scheduler_client_unref(previous);
+    }
+}
+
 static void finish_commit(struct commit *commit, struct coordinator_call *call,
                           void (*fail)(struct coordinator_call *call, enum kafka_error error))
 {
     enum kafka_error error = commit->error;
+    int64_t start_offset = commit->audit != NULL ? coordinator_end_offset(commit->batch.shard) : 0;
     if (error == KAFKA_NONE && commit->group != NULL) {
         coordinator_charge_adopt(&commit->group->charge, commit->batch.shard, commit->account);
         coordinator_charge_adopt(&commit->group->offsets.charge, commit->batch.shard,
@@ -450,6 +469,12 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
     if (error == KAFKA_NONE && commit->reset_count > 0) {
         record_resets(commit, call);
         call->is_change = commit->is_from_tool; /* A consumer that seeks back must not wait. */
+    }
+    if (commit->audit != NULL) {
+        coordinator_audit(commit->batch.shard, commit->audit, start_offset, error);
+    }
+    if (error == KAFKA_NONE) {
+        note_outside_commit(commit, call);
     }
     bytes_free(&commit->resets);
     mem_free(commit->records.items);
@@ -560,6 +585,43 @@ void group_txn_offset_commit(struct groups *service, struct coordinator_call *ca
     finish_commit(&commit, call, fail_txn_commit);
 }
 
+/* Returns a commit that no member sends, and that the group's members do not prevent. */
+static struct commit commit_without_member(struct groups *service, struct coordinator_call *call,
+                                           struct wire_str group_id)
+{
+    return (struct commit){
+        .service = service,
+        .group_id = group_id,
+        .committer = {.member_id = wire_str(""), .instance_id = WIRE_STR_NULL, .generation = -1},
+        .uses_topic_ids = true,
+        .needs_no_membership = true,
+        .retention_ms = -1,
+        .account = call->account};
+}
+
+void group_commit_reset(struct groups *service, struct coordinator_call *call,
+                        struct audit_batch *audit,
+                        void (*fail)(struct coordinator_call *call, enum kafka_error error))
+{
+    const struct reset_offsets_request *request = call->request;
+    struct commit commit = commit_without_member(service, call, request->group_id);
+    begin_commit(&commit);
+    ASSERT(commit.batch.shard != NULL);
+    commit.error = KAFKA_NONE;
+    commit.audit = audit;
+    FOR_EACH_ITEM(in, request->topics) {
+        const struct image_topic *topic = find_topic(&commit, in->name, &in->topic_id);
+        FOR_EACH_ITEM(partition, in->partitions) {
+            enum kafka_error error = add_offset(&commit, topic, partition->partition_index,
+                                                partition->offset, -1, WIRE_STR_NULL);
+            if (error != KAFKA_NONE) {
+                commit.error = error;
+            }
+        }
+    }
+    finish_commit(&commit, call, fail);
+}
+
 static void fail_restore(struct coordinator_call *call, enum kafka_error error)
 {
     ((struct restore_offsets_response *)call->response)->error_code = error;
@@ -569,14 +631,7 @@ void group_restore_offsets(struct groups *service, struct coordinator_call *call
 {
     const struct restore_offsets_request *request = call->request;
     struct restore_offsets_response *response = call->response;
-    struct commit commit = {
-        .service = service,
-        .group_id = request->group_id,
-        .committer = {.member_id = wire_str(""), .instance_id = WIRE_STR_NULL, .generation = -1},
-        .uses_topic_ids = true,
-        .needs_no_membership = true,
-        .retention_ms = -1,
-        .account = call->account};
+    struct commit commit = commit_without_member(service, call, request->group_id);
     *response = (struct restore_offsets_response){0};
     begin_commit(&commit);
     bool is_share_group = commit.error == KAFKA_GROUP_ID_NOT_FOUND;

@@ -10,45 +10,8 @@
 
 enum { WARNING_INTERVAL_MS = 30'000 };
 
-/* Returns true if the members may have positions in another topic. Both may be NULL. */
-static bool is_recreated(const struct subscription *entry, const struct image_topic *topic)
-{
-    return entry != NULL && topic != NULL && !uuid_is_zero(&entry->stored.assigned_topic_id) &&
-           !uuid_equal(&entry->stored.assigned_topic_id, &topic->id);
-}
-
-/* Stores as the assigned topic of each name its current topic or, with `is_withdrawn`, an ID that
- * no topic has. That keeps the withdrawal due even if the deleted topic is undeleted meanwhile. */
-static enum kafka_error store_assigned(struct group *group, const struct string_set *names,
-                                       bool is_withdrawn)
-{
-    struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
-    batch.account = group->charge.owned.account;
-    for (const struct string_set_entry *next = names->entries; next != NULL;) {
-        struct wire_str name = string_set_next(&next);
-        const struct subscription *entry = subscription_store_find(group, name);
-        const struct image_topic *topic = groups_find_topic(group->shard->service, name);
-        if (entry != NULL) {
-            struct group_subscription_value value = entry->stored;
-            value.assigned_topic_id = is_withdrawn    ? uuid_from_number(1)
-                                      : topic != NULL ? topic->id
-                                                      : uuid_zero();
-            subscription_store_write(&batch, wire_str(group->id), name, &value);
-        }
-        if (coordinator_batch_is_full(&batch)) {
-            RETURN_IF_ERROR(coordinator_append(&batch));
-        }
-    }
-    return coordinator_append(&batch);
-}
-
-/* Stores that no member has a position in an earlier topic of these names. */
-static enum kafka_error accept_topics(struct group *group, const struct string_set *names)
-{
-    return store_assigned(group, names, false);
-}
-
-/* Withdraws the recreated topics that the members read, and accepts the others at once. */
+/* Withdraws the due topics that the members read, and accepts the others at once. A topic is also
+ * due if an earlier coordinator has left its withdrawal unfinished. */
 static enum kafka_error withdraw_recreated(struct group *group, const struct string_set *subscribed)
 {
     const struct groups *service = group->shard->service;
@@ -58,25 +21,25 @@ static enum kafka_error withdraw_recreated(struct group *group, const struct str
     struct string_set accepted = {0};
     HASH_FOREACH(entry, group->subscriptions.entries) {
         struct wire_str name = wire_str(entry->topic);
-        if (!is_recreated(entry, groups_find_topic(service, name))) {
+        if (!withdrawal_is_due(entry, groups_find_topic(service, name))) {
             continue;
         }
-        bool withdraws = is_possible && string_set_contains(subscribed, name);
+        bool withdraws = is_possible &&
+                         (string_set_contains(subscribed, name) || withdrawal_covers(group, name));
         string_set_add(withdraws ? &withdrawn : &accepted, name);
         if (withdraws && !withdrawal_covers(group, name)) {
             uncovered = entry->topic;
         }
     }
-    enum kafka_error error = accept_topics(group, &accepted);
+    enum kafka_error error = withdrawal_store_end(group, &accepted);
     if (error == KAFKA_NONE && uncovered != NULL) {
-        error = store_assigned(group, &withdrawn, true);
+        error = withdrawal_begin(group, &withdrawn, service->last_creation_ms);
     }
     if (error == KAFKA_NONE && uncovered != NULL) {
         env_info(service->env,
-                 "group %s: topic %s was recreated; its partitions are assigned again once no "
-                 "member has a position in the deleted topic",
+                 "group %s: topic %s was recreated, or a reset was interrupted; its partitions are "
+                 "assigned again once no member has an old position",
                  group->id, uncovered);
-        withdrawal_begin(group, &withdrawn, service->last_creation_ms, accept_topics);
     }
     string_set_free(&withdrawn);
     string_set_free(&accepted);
@@ -120,7 +83,7 @@ void recreated_topics_note_assigned(struct group *group, struct wire_str name)
         groups_find_topic(group->shard->service, name) == NULL) {
         struct string_set names = {};
         string_set_add(&names, name);
-        warn_if_failed(group, store_assigned(group, &names, true));
+        warn_if_failed(group, withdrawal_store_due(group, &names));
         string_set_free(&names);
     }
 }
@@ -157,8 +120,7 @@ enum kafka_error recreated_topics_check_commit(const struct group *group,
     /* Clients retry neither error with the same offset. The first aborts the transaction. */
     enum kafka_error refusal =
         committer->transactional ? KAFKA_ILLEGAL_GENERATION : KAFKA_REBALANCE_IN_PROGRESS;
-    if (is_recreated(subscription_store_find(group, wire_str(topic->name)), topic) &&
-        withdrawal_is_possible(group)) {
+    if (withdrawal_fences(group, topic)) {
         return refusal;
     }
     if (offset <= 0 || !has_deleted_epoch(group, committer, topic, partition, leader_epoch)) {

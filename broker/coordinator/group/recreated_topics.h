@@ -24,7 +24,7 @@ void recreated_topics_update(struct group *group);
 void recreated_topics_note_assigned(struct group *group, struct wire_str name);
 
 /* Returns the error for a commit that may be a position in a deleted topic of the same name, or
- * KAFKA_NONE. `group` may be NULL. */
+ * from before a reset, or KAFKA_NONE. `group` may be NULL. */
 enum kafka_error recreated_topics_check_commit(const struct group *group,
                                                const struct committer *committer,
                                                const struct image_topic *topic, int32_t partition,

@@ -181,6 +181,29 @@ enum kafka_error subscriptions_update(struct group *group, const struct string_s
     return KAFKA_NONE;
 }
 
+enum kafka_error subscriptions_require(struct group *group, const struct string_set *names)
+{
+    const struct groups *service = group->shard->service;
+    struct update update = {.group = group, .batch = batch_of(group)};
+    for (const struct string_set_entry *next = names->entries; next != NULL;) {
+        struct wire_str name = string_set_next(&next);
+        if (subscription_store_find(group, name) != NULL) {
+            continue;
+        }
+        if (!admit_entry(&update, name, true)) {
+            coordinator_batch_discard(&update.batch);
+            return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+        }
+        struct group_subscription_value value =
+            first_entry(service, group, name, groups_find_topic(service, name));
+        subscription_store_write(&update.batch, wire_str(group->id), name, &value);
+        if (coordinator_batch_is_full(&update.batch)) {
+            RETURN_IF_ERROR(coordinator_append(&update.batch));
+        }
+    }
+    return coordinator_append(&update.batch);
+}
+
 void subscriptions_end_run(struct group *group)
 {
     HASH_FOREACH(entry, group->subscriptions.entries) {

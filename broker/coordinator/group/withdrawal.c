@@ -7,15 +7,56 @@ bool withdrawal_is_possible(const struct group *group)
            !group->type->summarize(group).empty;
 }
 
-static bool needs_removal(const struct group *group)
+bool withdrawal_needs_removal(const struct group *group)
 {
     const struct withdrawal_protocol *protocol = group->type->withdrawal;
     return protocol->needs_removal != NULL && protocol->needs_removal(group);
 }
 
+bool withdrawal_is_due(const struct subscription *entry, const struct image_topic *topic)
+{
+    return entry != NULL && topic != NULL && !uuid_is_zero(&entry->stored.assigned_topic_id) &&
+           !uuid_equal(&entry->stored.assigned_topic_id, &topic->id);
+}
+
+/* Stores as the assigned topic of each name its current topic or, with `is_withdrawn`, an ID that
+ * no topic has. That keeps the withdrawal due even if the deleted topic is undeleted meanwhile. */
+static enum kafka_error store_assigned(struct group *group, const struct string_set *names,
+                                       bool is_withdrawn)
+{
+    struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
+    batch.account = group->charge.owned.account;
+    for (const struct string_set_entry *next = names->entries; next != NULL;) {
+        struct wire_str name = string_set_next(&next);
+        const struct subscription *entry = subscription_store_find(group, name);
+        const struct image_topic *topic = groups_find_topic(group->shard->service, name);
+        if (entry != NULL) {
+            struct group_subscription_value value = entry->stored;
+            value.assigned_topic_id = is_withdrawn    ? uuid_from_number(1)
+                                      : topic != NULL ? topic->id
+                                                      : uuid_zero();
+            subscription_store_write(&batch, wire_str(group->id), name, &value);
+        }
+        if (coordinator_batch_is_full(&batch)) {
+            RETURN_IF_ERROR(coordinator_append(&batch));
+        }
+    }
+    return coordinator_append(&batch);
+}
+
+enum kafka_error withdrawal_store_end(struct group *group, const struct string_set *topics)
+{
+    return store_assigned(group, topics, false);
+}
+
+enum kafka_error withdrawal_store_due(struct group *group, const struct string_set *topics)
+{
+    return store_assigned(group, topics, true);
+}
+
 static enum kafka_error end_withdrawal(struct group *group)
 {
-    RETURN_IF_ERROR(group->withdrawal->finish(group, &group->withdrawal->topics));
+    RETURN_IF_ERROR(withdrawal_store_end(group, &group->withdrawal->topics));
     withdrawal_free(group);
     return KAFKA_NONE;
 }
@@ -25,35 +66,68 @@ static enum kafka_error end_withdrawal(struct group *group)
 static bool on_removal_timer(struct coordinator_timer *timer)
 {
     struct group *group = CONTAINER_OF(timer, struct withdrawal, removal)->group;
-    if (!withdrawal_is_possible(group) || !needs_removal(group)) {
+    if (!withdrawal_is_possible(group) || !withdrawal_needs_removal(group)) {
         return true; /* The members have left, and the next ones advance the withdrawal. */
     }
     return group->type->withdrawal->remove_members(group) == KAFKA_NONE &&
            end_withdrawal(group) == KAFKA_NONE;
 }
 
-void withdrawal_begin(struct group *group, const struct string_set *topics, int64_t cause_ms,
-                      enum kafka_error (*finish)(struct group *group,
-                                                 const struct string_set *topics))
+static void add_copy(struct string_set *set, struct wire_str name)
+{
+    if (!string_set_contains(set, name)) {
+        name.data =
+            memcpy(arena_alloc(&set->arena, (size_t)name.size + 1), name.data, (size_t)name.size);
+        string_set_add(set, name);
+    }
+}
+
+static void add_copies(struct string_set *set, const struct string_set *names)
+{
+    for (const struct string_set_entry *next = names->entries; next != NULL;) {
+        add_copy(set, string_set_next(&next));
+    }
+}
+
+static struct wire_str key_of(const struct image_topic *topic)
+{
+    return (struct wire_str){(const char *)&topic->id, sizeof topic->id};
+}
+
+enum kafka_error withdrawal_begin(struct group *group, const struct string_set *topics,
+                                  int64_t cause_ms)
 {
     ASSERT(withdrawal_is_possible(group));
-    withdrawal_free(group);
-    group->withdrawal = MEM_NEW(struct withdrawal, .group = group, .removal.fire = on_removal_timer,
-                                .serial = ++group->shard->service->last_serial,
-                                .cause_ms = cause_ms, .finish = finish);
-    struct string_set *copies = &group->withdrawal->topics;
-    for (const struct string_set_entry *next = topics->entries; next != NULL;) {
-        string_set_add(copies, wire_str(wire_str_dup(&copies->arena, string_set_next(&next))));
+    RETURN_IF_ERROR(withdrawal_store_due(group, topics));
+    struct withdrawal *next =
+        MEM_NEW(struct withdrawal, .group = group, .removal.fire = on_removal_timer,
+                .serial = ++group->shard->service->last_serial, .cause_ms = cause_ms);
+    add_copies(&next->topics, topics);
+    if (group->withdrawal != NULL) {
+        next->cause_ms = MAX(cause_ms, group->withdrawal->cause_ms);
+        add_copies(&next->open_topics, &group->withdrawal->open_topics);
     }
+    withdrawal_free(group);
+    group->withdrawal = next;
     if (group->type->withdrawal->begin != NULL) {
         group->type->withdrawal->begin(group);
     }
+    return KAFKA_NONE;
 }
 
 bool withdrawal_covers(const struct group *group, struct wire_str topic)
 {
-    return group->withdrawal != NULL && !needs_removal(group) &&
+    return group->withdrawal != NULL && !withdrawal_needs_removal(group) &&
            string_set_contains(&group->withdrawal->topics, topic);
+}
+
+bool withdrawal_fences(const struct group *group, const struct image_topic *topic)
+{
+    bool is_open = group->withdrawal != NULL &&
+                   string_set_contains(&group->withdrawal->open_topics, key_of(topic));
+    return !is_open &&
+           withdrawal_is_due(subscription_store_find(group, wire_str(topic->name)), topic) &&
+           withdrawal_is_possible(group);
 }
 
 enum kafka_error withdrawal_advance(struct group *group)
@@ -62,11 +136,11 @@ enum kafka_error withdrawal_advance(struct group *group)
     if (group->withdrawal != NULL && !withdrawal_is_possible(group)) {
         withdrawal_free(group); /* Members of another kind have taken over the group. */
     }
-    if (group->withdrawal == NULL) {
+    if (group->withdrawal == NULL || withdrawal_is_held(group)) {
         return KAFKA_NONE;
     }
     if (!protocol->is_released(group)) {
-        if (needs_removal(group) && group->withdrawal->removal.shard == NULL) {
+        if (withdrawal_needs_removal(group) && group->withdrawal->removal.shard == NULL) {
             coordinator_timer_after(&group->shard->base, &group->withdrawal->removal, 0);
         }
         return KAFKA_NONE;
@@ -82,6 +156,87 @@ void withdrawal_free(struct group *group)
     if (group->withdrawal != NULL) {
         coordinator_timer_cancel(&group->withdrawal->removal);
         string_set_free(&group->withdrawal->topics);
+        string_set_free(&group->withdrawal->open_topics);
         MEM_FREE_AND_NULL(group->withdrawal);
+    }
+}
+
+bool withdrawal_can_pause(const struct group *group)
+{
+    const struct withdrawal_protocol *protocol = group->type->withdrawal;
+    return withdrawal_is_possible(group) && !withdrawal_needs_removal(group) &&
+           (protocol->can_pause == NULL || protocol->can_pause(group));
+}
+
+/* A topic for which a withdrawal is already due stays fenced: it may have been recreated, or reset
+ * by an earlier coordinator. */
+static enum kafka_error add_topics(struct group *group, const struct string_set *topics)
+{
+    const struct groups *service = group->shard->service;
+    struct string_set open = {};
+    bool is_covered = true;
+    for (const struct string_set_entry *next = topics->entries; next != NULL;) {
+        struct wire_str name = string_set_next(&next);
+        const struct image_topic *topic = groups_find_topic(service, name);
+        ASSERT(topic != NULL);
+        if (!withdrawal_is_due(subscription_store_find(group, name), topic)) {
+            string_set_add(&open, key_of(topic));
+        }
+        is_covered = is_covered && withdrawal_covers(group, name);
+    }
+    enum kafka_error error = KAFKA_NONE;
+    if (!is_covered || open.entries != NULL) {
+        struct string_set all = {};
+        add_copies(&all, topics);
+        if (group->withdrawal != NULL) {
+            add_copies(&all, &group->withdrawal->topics);
+        }
+        error = withdrawal_begin(group, &all, env_now_ms(service->env));
+        string_set_free(&all);
+    }
+    if (error == KAFKA_NONE) {
+        add_copies(&group->withdrawal->open_topics, &open);
+    }
+    string_set_free(&open);
+    return error;
+}
+
+enum kafka_error withdrawal_hold(struct group *group, const struct string_set *topics,
+                                 int64_t hold_ms)
+{
+    ASSERT(topics->entries != NULL);
+    RETURN_IF_ERROR(add_topics(group, topics));
+    group->withdrawal->is_for_reset = true;
+    group->withdrawal->held_until_ms = env_now_ms(group->shard->service->env) + hold_ms;
+    const struct withdrawal_protocol *protocol = group->type->withdrawal;
+    return protocol->pause != NULL ? protocol->pause(group) : KAFKA_NONE;
+}
+
+bool withdrawal_is_held(const struct group *group)
+{
+    return group->withdrawal != NULL &&
+           env_now_ms(group->shard->service->env) < group->withdrawal->held_until_ms;
+}
+
+bool withdrawal_is_paused(const struct group *group, const char **awaited)
+{
+    return withdrawal_is_held(group) && group->type->withdrawal->is_paused(group, awaited);
+}
+
+void withdrawal_fence_members(struct group *group)
+{
+    const struct withdrawal_protocol *protocol = group->type->withdrawal;
+    if (protocol != NULL && protocol->store_empty != NULL && group->type->summarize(group).empty) {
+        protocol->store_empty(group);
+    }
+    if (group->withdrawal != NULL) {
+        string_set_free(&group->withdrawal->open_topics);
+    }
+}
+
+void withdrawal_resume(struct group *group)
+{
+    if (group->withdrawal != NULL) {
+        group->withdrawal->held_until_ms = 0;
     }
 }

@@ -6,6 +6,7 @@
  * Invariants:
  * - OffsetFetch never returns -1 for a partition that was born after the group's first assignment.
  * - A position in a deleted topic is neither acknowledged in a commit nor returned.
+ * - With --group-resets, the invariant of group_reset.h.
  * - Finally, the consumer has every partition, with positions in the current topic. */
 #include "tests/sim/workloads/newborn.h"
 
@@ -27,6 +28,7 @@
 #include "common/wire/messages/sync_group.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
+#include "tests/sim/workloads/group_reset.h"
 
 enum { TIMEOUT_MS = 2500, SESSION_MS = 6000, THINK_MS = 200, PARTITIONS_MAX = 4, TOPIC_COUNT = 6 };
 enum { OFFSETS_PER_TOPIC = 1'000'000, MEMBER_ID_MAX = 128 };
@@ -55,6 +57,10 @@ struct newborn_workload {
     unsigned planned;                    /* What the consumer last assigned as the leader. */
     unsigned assigned;                   /* A bit for each partition. */
     int position_topics[PARTITIONS_MAX]; /* The topic of each position, or 0 if there is none. */
+    struct group_reset *resets;          /* NULL without --group-resets. */
+    int position_resets[PARTITIONS_MAX]; /* The reset that each position follows, or 0. */
+    /* The topic of a position in partition 0 that a worker thread may still commit, or 0. */
+    int revoked_topic;
 };
 
 static const struct image_topic *current_topic(const struct newborn_workload *w)
@@ -94,6 +100,25 @@ static void observe_topic(struct newborn_workload *w)
 static bool is_excused(const struct newborn_workload *w)
 {
     return exempt(EXEMPT_LOST_GROUP_STATE, excused_losses_affect_group(w->actor.simulation, name));
+}
+
+static int last_reset(const struct newborn_workload *w, int32_t partition)
+{
+    return group_reset_last(w->resets, current_topic(w), partition);
+}
+
+/* `sent_reset` is what last_reset() returned when the request was sent. The topic may have been
+ * recreated since. */
+static void check_reset(struct newborn_workload *w, int32_t partition, int64_t offset,
+                        int sent_reset, const char *verb)
+{
+    int64_t reset = MAX(offset, 0) % OFFSETS_PER_TOPIC / OFFSETS_PER_RESET;
+    if (reset < MIN(sent_reset, last_reset(w, partition)) && !is_excused(w)) {
+        report_violation(&w->actor.simulation->status,
+                         "group reset: a position that follows reset %" PRId64
+                         " was %s in partition %d after reset %d",
+                         reset, verb, partition, sent_reset);
+    }
 }
 
 static struct call *begin(struct newborn_workload *w, int16_t key, int16_t version,
@@ -153,6 +178,7 @@ static void change_topic(struct newborn_workload *w, const struct image_topic *t
 
 static void assign(struct newborn_workload *w, const int32_t *partitions, int32_t count)
 {
+    w->revoked_topic = count > 0 ? 0 : MAX(w->revoked_topic, w->position_topics[0]);
     w->assigned = 0;
     for (int32_t i = 0; i < count; i++) {
         w->assigned |= 1U << partitions[i];
@@ -171,6 +197,7 @@ static void assign(struct newborn_workload *w, const int32_t *partitions, int32_
 static void restart(struct newborn_workload *w)
 {
     assign(w, NULL, 0);
+    w->revoked_topic = 0;
     w->phase = MEMBER_JOINING;
     w->epoch = 0;
     w->member_id[0] = '\0';
@@ -268,6 +295,7 @@ static void on_synced(struct call *call, const struct client_result *result)
     const struct sync_group_response *response = result->response;
     w->phase = MEMBER_JOINING;
     if (!SUCCEEDED(w, result, response)) {
+        w->revoked_topic = 0; /* The lost response may have ended the withdrawal. */
         return;
     }
     struct consumer_protocol_assignment value = {};
@@ -378,9 +406,11 @@ static void end_run(struct newborn_workload *w)
     restart(w);
 }
 
-struct fetch_state {
+/* What was true when a request about an offset was sent. */
+struct sent_state {
     int32_t partition;
     int settled_number;
+    int last_reset;
     bool is_newborn;
 };
 
@@ -388,7 +418,7 @@ static void on_fetched(struct call *call, const struct client_result *result)
 {
     struct newborn_workload *w = call->ctx;
     const struct offset_fetch_response *response = result->response;
-    const struct fetch_state *sent = call->extra;
+    const struct sent_state *sent = call->extra;
     if (!SUCCEEDED(w, result, response) ||
         response->topics.items->partitions.items->error_code != KAFKA_NONE) {
         return;
@@ -409,16 +439,20 @@ static void on_fetched(struct call *call, const struct client_result *result)
                          "newborn: the group's offset in topic %d is a position in topic %" PRId64,
                          sent->settled_number, offset / OFFSETS_PER_TOPIC);
     }
+    check_reset(w, sent->partition, offset, sent->last_reset, "fetched");
     w->position_topics[sent->partition] = w->topic_number;
+    w->position_resets[sent->partition] =
+        (int)(MAX(offset, 0) % OFFSETS_PER_TOPIC / OFFSETS_PER_RESET);
 }
 
 static void fetch_offset(struct newborn_workload *w, int32_t partition)
 {
     struct call *call = begin(w, WIRE_OFFSET_FETCH, 7, on_fetched);
     struct offset_fetch_request *body = call->body;
-    struct fetch_state sent = {
+    struct sent_state sent = {
         .partition = partition,
         .settled_number = w->settled_number,
+        .last_reset = last_reset(w, partition),
         .is_newborn = (w->topic_number > w->first_number || partition >= w->first_count) &&
                       is_known_everywhere(w, partition)};
     call->extra = arena_dup(&call->arena, &sent, sizeof sent);
@@ -434,22 +468,29 @@ static void on_committed(struct call *call, const struct client_result *result)
     struct newborn_workload *w = call->ctx;
     const struct offset_commit_request *body = call->body;
     const struct offset_commit_response *response = result->response;
-    const int *settled_number = call->extra;
-    int64_t number = body->topics.items->partitions.items->committed_offset / OFFSETS_PER_TOPIC;
+    const struct sent_state *sent = call->extra;
+    int64_t offset = body->topics.items->partitions.items->committed_offset;
     w->in_flight = false;
-    if (result->error == ERR_NONE &&
-        response->topics.items->partitions.items->error_code == KAFKA_NONE &&
-        number < *settled_number && !is_excused(w)) {
+    if (result->error != ERR_NONE ||
+        response->topics.items->partitions.items->error_code != KAFKA_NONE) {
+        if (w->resets != NULL) { /* The commit may then be a new coordinator's first request. */
+            sim_client_forget_coordinator(w->actor.client, name);
+        }
+        return;
+    }
+    if (offset / OFFSETS_PER_TOPIC < sent->settled_number && !is_excused(w)) {
         report_violation(&w->actor.simulation->status,
                          "newborn: a position in topic %" PRId64 " was committed to topic %d",
-                         number, *settled_number);
+                         offset / OFFSETS_PER_TOPIC, sent->settled_number);
     }
+    check_reset(w, sent->partition, offset, sent->last_reset, "committed");
 }
 
-static void commit(struct newborn_workload *w, int32_t partition)
+static void commit_in_topic(struct newborn_workload *w, int32_t partition, int topic_number)
 {
     struct call *call = begin(w, WIRE_OFFSET_COMMIT, 9, on_committed);
-    call->extra = arena_dup(&call->arena, &w->settled_number, sizeof w->settled_number);
+    struct sent_state sent = {partition, w->settled_number, .last_reset = last_reset(w, partition)};
+    call->extra = arena_dup(&call->arena, &sent, sizeof sent);
     struct offset_commit_request *body = call->body;
     body->group_id = wire_str(name);
     body->generation_id_or_member_epoch = w->epoch;
@@ -458,10 +499,23 @@ static void commit(struct newborn_workload *w, int32_t partition)
     *ITEMS_NEW(&call->arena, body->topics.items->partitions, 1) =
         (struct offset_commit_request_partition){
             .partition_index = partition,
-            .committed_offset =
-                (int64_t)w->position_topics[partition] * OFFSETS_PER_TOPIC + ++w->serial,
+            .committed_offset = (int64_t)topic_number * OFFSETS_PER_TOPIC +
+                                (int64_t)w->position_resets[partition] * OFFSETS_PER_RESET +
+                                ++w->serial % OFFSETS_PER_RESET,
             .committed_leader_epoch = -1};
     send_to(call, cluster_coordinator(name));
+}
+
+static void commit(struct newborn_workload *w, int32_t partition)
+{
+    commit_in_topic(w, partition, w->position_topics[partition]);
+}
+
+/* A classic member's commit has its current generation, even for a partition that it has lost. */
+static bool commits_late(struct newborn_workload *w)
+{
+    return w->resets != NULL && w->is_classic && w->revoked_topic != 0 &&
+           w->revoked_topic == w->topic_number && random_chance(w->actor.simulation, 50);
 }
 
 static void consume(struct newborn_workload *w)
@@ -475,6 +529,8 @@ static void consume(struct newborn_workload *w)
         end_run(w);
     } else if (uses_partition) {
         (w->position_topics[partition] == 0 ? fetch_offset : commit)(w, partition);
+    } else if (commits_late(w)) {
+        commit_in_topic(w, 0, w->revoked_topic);
     } else if (w->is_classic) {
         classic_heartbeat(w);
     } else {
@@ -492,10 +548,14 @@ static void step(struct actor *actor)
     if (w->in_flight) {
         return;
     }
+    if (w->resets != NULL && topic != NULL && w->position_topics[0] == w->topic_number &&
+        is_known_everywhere(w, topic->partition_count - 1)) {
+        group_reset_offer(w->resets, topic);
+    }
     if (topic == NULL && random_chance(run, 40)) {
         create_topic(w);
     } else if (topic != NULL && !run->recovering && w->topic_number < TOPIC_COUNT &&
-               random_chance(run, 5)) {
+               random_chance(run, w->resets != NULL ? 1 : 5)) {
         change_topic(w, topic);
     } else if (sim_now_us(run->sim) >= w->start_us) {
         consume(w);
@@ -508,7 +568,9 @@ static bool finished(struct actor *actor)
     const struct image_topic *topic = current_topic(w);
     return (topic != NULL && uuid_equal(&topic->id, &w->topic_id) &&
             ARRAY_ALL(number, w->position_topics, topic->partition_count,
-                      *number == w->topic_number)) ||
+                      *number == w->topic_number &&
+                          w->position_resets[number - w->position_topics] >=
+                              last_reset(w, (int32_t)(number - w->position_topics)))) ||
            is_excused(w);
 }
 
@@ -516,9 +578,10 @@ static void describe(struct actor *actor, char *out, size_t size)
 {
     const struct newborn_workload *w = CONTAINER_OF(actor, struct newborn_workload, actor);
     snprintf(out, size,
-             "the %s member has the partitions %x of %x, and a position in topic %d of %d",
+             "the %s member has the partitions %x of %x, and a position in topic %d of %d, after "
+             "reset %d of %d",
              w->is_classic ? "classic" : "KIP-848", w->assigned, current_partitions(w),
-             w->position_topics[0], w->topic_number);
+             w->position_topics[0], w->topic_number, w->position_resets[0], last_reset(w, 0));
 }
 
 static void workload_free(struct actor *actor)
@@ -534,6 +597,7 @@ struct actor *newborn_workload_new(struct simulation *run)
     struct newborn_workload *w = MEM_NEW(struct newborn_workload, .is_classic = run->seed % 3 != 0,
                                          .assignor = run->seed % 5 == 4 ? "stream" : "range");
     actor_init(&w->actor, &ops, run, name);
+    w->resets = run->resets_groups ? group_reset_new(run, name) : NULL;
     restart(w);
     return &w->actor;
 }

@@ -35,6 +35,19 @@ static void begin(struct group *base)
 
 /* A static member that has left has no positions. A classic member learns its assignment only from
  * SyncGroup, for which its rebalance timer waits. */
+static const struct modern_member *find_awaited(const struct modern_group *group, int32_t min_epoch)
+{
+    HASH_FOREACH(member, group->members) {
+        bool awaits_sync = member->profile.is_classic && member->rebalance.shard != NULL;
+        if (member->current.epoch != EPOCH_STATIC_LEAVE &&
+            (awaits_sync || member->current.epoch < min_epoch ||
+             consumer_withdrawal_awaits(member))) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
 static bool is_released(const struct group *base)
 {
     enum { MEMBERS_PER_MS = 50 };
@@ -44,14 +57,7 @@ static bool is_released(const struct group *base)
         return false;
     }
     base->withdrawal->next_check_ms = now_ms + HASH_COUNT(group->members) / MEMBERS_PER_MS;
-    HASH_FOREACH(member, group->members) {
-        bool awaits_sync = member->profile.is_classic && member->rebalance.shard != NULL;
-        if (member->current.epoch != EPOCH_STATIC_LEAVE &&
-            (awaits_sync || consumer_withdrawal_awaits(member))) {
-            return false;
-        }
-    }
-    return true;
+    return find_awaited(group, INT32_MIN) == NULL;
 }
 
 static enum kafka_error reassign(struct group *base)
@@ -62,5 +68,27 @@ static enum kafka_error reassign(struct group *base)
     return modern_append(&batch);
 }
 
-const struct withdrawal_protocol consumer_withdrawal_protocol = {
-    .begin = begin, .is_released = is_released, .reassign = reassign};
+/* A member revokes within its epoch, so a delayed commit of that epoch would still be valid. The
+ * next epoch fences it. */
+static enum kafka_error begin_paused_epoch(struct group *base)
+{
+    if (base->withdrawal->paused_epoch == 0) {
+        RETURN_IF_ERROR(reassign(base));
+        base->withdrawal->paused_epoch = ((const struct modern_group *)base->membership)->epoch;
+    }
+    return KAFKA_NONE;
+}
+
+static bool is_paused(const struct group *base, const char **awaited)
+{
+    const struct modern_member *member =
+        find_awaited(base->membership, base->withdrawal->paused_epoch);
+    *awaited = member != NULL ? member->id : NULL;
+    return member == NULL && base->withdrawal->paused_epoch > 0;
+}
+
+const struct withdrawal_protocol consumer_withdrawal_protocol = {.begin = begin,
+                                                                 .is_released = is_released,
+                                                                 .reassign = reassign,
+                                                                 .pause = begin_paused_epoch,
+                                                                 .is_paused = is_paused};
