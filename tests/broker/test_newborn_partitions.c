@@ -395,123 +395,130 @@ static void a_topic_is_recreated_while_the_coordinator_is_down(void **state UNUS
 static void an_undeleted_topic_is_not_newborn(void **state UNUSED)
 {
     delete_orders();
-    struct classic c = new_classic("range");
-    rebalance(&c, 0);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, 0);
     undelete(f->orders);
-    assert_int_equal(beat(&c), KAFKA_NONE);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_NONE);
     assert_int_equal(start_of("orders", 0), NO_OFFSET);
     grow(5);
     assert_int_equal(start_of("orders", 4), 0);
-    leave(&c);
+    classic_leave(&c);
+}
+
+/* Only its offsets show that a group without members knew the deleted topic. */
+static void undeleting_under_another_name_leaves_the_successor_newborn(void **state UNUSED)
+{
+    assert_int_equal(commit(f, 8, "", -1, 0x1), KAFKA_NONE);
+    recreate();
+    const struct alter_deleted_topic_response *response = call(
+        f, WIRE_ALTER_DELETED_TOPIC, 1,
+        &(struct alter_deleted_topic_request){.topic_id = f->orders, .new_name = wire_str("old")});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    wait_ms(f, 3000);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(start_of("old", 0), 7);
+        assert_int_equal(start_of("orders", 0), 0);
+        assert_int_equal(start_of("orders", 3), 0);
+        reload(f);
+    }
 }
 
 static void a_classic_member_gives_up_a_recreated_topic(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
-    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
     recreate();
-    assert_int_equal(commit_as(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
-    assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
-    assert_int_equal(rebalance(&c, ALL), OTHER_TOPIC);
-    assert_int_equal(commit_as(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
-    assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
-    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(classic_rebalance(&c, ALL), OTHER_TOPIC);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(classic_rebalance(&c, ALL), ALL | OTHER_TOPIC);
     reload(f);
-    assert_int_equal(beat(&c), KAFKA_NONE);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_NONE);
     assert_int_equal(start_of("orders", 0), 0);
-    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
     assert_int_equal(start_of("orders", 0), 7);
-    leave(&c);
-}
-
-/* Returns what the leader receives. The follower has joined, but has not sent SyncGroup. */
-static int rebalance_pair(struct classic *leader, struct classic *follower)
-{
-    send_join(follower);
-    send_join(leader);
-    await_join(leader);
-    await_join(follower);
-    struct sync_group_request_assignment plan[] = {plan_for(leader, 0x3), plan_for(follower, 0xc)};
-    return send_sync(leader, plan, 2) & ALL;
+    classic_leave(&c);
 }
 
 static void the_withdrawal_waits_for_every_member(void **state UNUSED)
 {
-    struct classic leader = new_classic("range");
-    struct classic follower = new_classic("range");
-    rebalance(&leader, ALL);
-    assert_int_equal(rebalance_pair(&leader, &follower), 0x3);
-    send_sync(&follower, NULL, 0);
+    struct classic leader = classic_new(f, "range");
+    struct classic follower = classic_new(f, "range");
+    classic_rebalance(&leader, ALL);
+    assert_int_equal(classic_rebalance_pair(&leader, &follower), 0x3);
+    classic_sync(&follower, NULL, 0);
     recreate();
-    assert_int_equal(beat(&leader), KAFKA_REBALANCE_IN_PROGRESS);
-    assert_int_equal(rebalance_pair(&leader, &follower), 0);
-    assert_int_equal(beat(&leader), KAFKA_NONE);
+    assert_int_equal(classic_heartbeat(&leader), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(classic_rebalance_pair(&leader, &follower), 0);
+    assert_int_equal(classic_heartbeat(&leader), KAFKA_NONE);
     /* The follower's response is lost with its connection. */
-    send_sync(&follower, NULL, 0);
+    classic_sync(&follower, NULL, 0);
     raw_conn_free(follower.conn);
     follower.conn = raw_conn_new(f->broker);
     follower.topics[1] = wire_str("u");
-    assert_int_equal(rebalance_pair(&leader, &follower), 0);
+    assert_int_equal(classic_rebalance_pair(&leader, &follower), 0);
     /* A cooperative member rejoins as soon as it has revoked, without a heartbeat. */
-    assert_int_equal(send_sync(&follower, NULL, 0) & ALL, 0);
+    assert_int_equal(classic_sync(&follower, NULL, 0) & ALL, 0);
     follower.topics[1] = wire_str("t");
-    assert_int_equal(rebalance_pair(&leader, &follower), 0x3);
-    leave(&leader);
-    leave(&follower);
+    assert_int_equal(classic_rebalance_pair(&leader, &follower), 0x3);
+    classic_leave(&leader);
+    classic_leave(&follower);
 }
 
 static void a_new_coordinator_repeats_the_withdrawal(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
     while_unloaded(recreate_only);
     for (int i = 0; i < 2; i++) {
         reload(f);
-        assert_int_equal(commit_as(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
-        assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
-        assert_int_equal(rebalance(&c, ALL), OTHER_TOPIC);
+        assert_int_equal(classic_commit(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+        assert_int_equal(classic_heartbeat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+        assert_int_equal(classic_rebalance(&c, ALL), OTHER_TOPIC);
     }
     /* The topic that the member was last assigned returns, and must get an owner too. */
     undelete(f->orders);
     reload(f);
-    assert_int_equal(beat(&c), KAFKA_REBALANCE_IN_PROGRESS);
-    assert_int_equal(rebalance(&c, ALL), OTHER_TOPIC);
-    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
-    leave(&c);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(classic_rebalance(&c, ALL), OTHER_TOPIC);
+    assert_int_equal(classic_rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    classic_leave(&c);
 }
 
 static void a_later_member_needs_no_withdrawal(void **state UNUSED)
 {
-    struct classic c = new_classic("range");
-    rebalance(&c, ALL);
-    leave(&c);
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
+    classic_leave(&c);
     recreate();
-    c = new_classic("range");
-    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    c = classic_new(f, "range");
+    assert_int_equal(classic_rebalance(&c, ALL), ALL | OTHER_TOPIC);
     assert_int_equal(start_of("orders", 0), 0);
-    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
-    leave(&c);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
+    classic_leave(&c);
 }
 
 static void kafka_streams_joins_again_once(void **state UNUSED)
 {
-    struct classic c = new_classic("stream");
-    rebalance(&c, ALL);
+    struct classic c = classic_new(f, "stream");
+    classic_rebalance(&c, ALL);
     recreate();
-    assert_int_equal(commit_as(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
-    assert_int_equal(beat(&c), KAFKA_NONE);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_NONE);
     wait_ms(f, 100);
     reload(f);
-    assert_int_equal(beat(&c), KAFKA_UNKNOWN_MEMBER_ID);
-    assert_int_equal(commit_as(&c, ALL), KAFKA_UNKNOWN_MEMBER_ID);
-    leave(&c);
-    c = new_classic("stream");
-    assert_int_equal(rebalance(&c, ALL), ALL | OTHER_TOPIC);
+    assert_int_equal(classic_heartbeat(&c), KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_UNKNOWN_MEMBER_ID);
+    classic_leave(&c);
+    c = classic_new(f, "stream");
+    assert_int_equal(classic_rebalance(&c, ALL), ALL | OTHER_TOPIC);
     assert_int_equal(start_of("orders", 0), 0);
     wait_ms(f, 100);
-    assert_int_equal(commit_as(&c, ALL), KAFKA_NONE);
-    leave(&c);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
+    classic_leave(&c);
 }
 
 /* After a reset, an application creates its internal topics again between JoinGroup and
@@ -594,6 +601,7 @@ TEST_MAIN()
         UNHELD_CASE(a_topic_is_recreated_while_the_coordinator_is_down),
         CASE(a_topic_is_recreated_while_the_coordinator_is_down),
         CASE(an_undeleted_topic_is_not_newborn),
+        CASE(undeleting_under_another_name_leaves_the_successor_newborn),
         CASE(a_classic_member_gives_up_a_recreated_topic),
         CASE(the_withdrawal_waits_for_every_member),
         CASE(a_new_coordinator_repeats_the_withdrawal),

@@ -10,15 +10,31 @@
 #include "broker/coordinator/group/held_offsets.h"
 
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/subscriptions.h"
 #include "broker/metadata/held_topics.h"
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_commit_value.h"
 
+static bool is_of_other_topic(const struct offset_value *value, const struct image_topic *current)
+{
+    const struct uuid *id = &value->topic_id;
+    return !uuid_is_zero(id) && (current == NULL || !uuid_equal(id, &current->id));
+}
+
 bool held_offsets_is_hidden(const struct committed_offset *offset,
                             const struct image_topic *current)
 {
-    const struct uuid *id = &offset->value.topic_id;
-    return !uuid_is_zero(id) && (current == NULL || !uuid_equal(id, &current->id));
+    return is_of_other_topic(&offset->value, current);
+}
+
+int64_t held_offsets_latest_of(const struct committed_offset *offset,
+                               const struct image_topic *current)
+{
+    const struct offset_value *latest = offset != NULL ? offset_latest_value(offset) : NULL;
+    if (latest == NULL || (latest == &offset->value && !offset->has_value)) {
+        return -1;
+    }
+    return is_of_other_topic(latest, current) ? -1 : latest->offset;
 }
 
 bool held_offsets_may_return(const struct image *image, const struct uuid *id,
@@ -95,6 +111,7 @@ static bool restore_batch(struct group *group, const struct topic_offsets *alias
     struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
     batch.account = group->offsets.charge.owned.account;
     int64_t end_offset = coordinator_end_offset(batch.shard);
+    int64_t last_commit_ms = 0;
     for (int32_t i = alias->count - 1; i >= 0 && !coordinator_batch_is_full(&batch); i--) {
         const struct committed_offset *offset = alias->partitions[i];
         struct offset_commit_key key = {wire_str(group->id), wire_str(alias->name),
@@ -112,6 +129,10 @@ static bool restore_batch(struct group *group, const struct topic_offsets *alias
             copy_offset(&batch, group, topic->name, offset);
         }
         offset_record_add(&batch, &key, NULL);
+        last_commit_ms = MAX(last_commit_ms, offset->value.commit_timestamp_ms);
+    }
+    if (batch.builder.count > 0) {
+        subscriptions_note_renamed_topic(&batch, group, wire_str(alias->name), last_commit_ms);
     }
     if (coordinator_append(&batch) != KAFKA_NONE ||
         coordinator_end_offset(&group->shard->base) == end_offset) {

@@ -230,20 +230,37 @@ void subscriptions_note_commit(struct coordinator_batch *batch, const struct gro
     }
 }
 
+/* Returns false if the entry needs no change. */
+static bool write_last_commit(struct coordinator_batch *batch, const struct group *group,
+                              struct wire_str name, int64_t commit_ms,
+                              struct group_subscription_value *value)
+{
+    const struct subscription *entry = subscription_store_find(group, name);
+    if (name.size <= 0 || name.data[0] == HELD_ALIAS_PREFIX ||
+        (entry != NULL && entry->stored.last_commit_ms >= commit_ms)) {
+        return false;
+    }
+    *value = entry != NULL ? entry->stored : first_entry(group->shard->service, group, name, NULL);
+    value->last_commit_ms = commit_ms;
+    subscription_store_write(batch, wire_str(group->id), name, value);
+    return true;
+}
+
 void subscriptions_note_deleted_topic(struct coordinator_batch *batch, struct group *group,
                                       struct wire_str name, const struct committed_offset *offset)
 {
-    const struct subscription *entry = subscription_store_find(group, name);
-    int64_t commit_ms = offset_latest_value(offset)->commit_timestamp_ms;
-    if (name.size <= 0 || name.data[0] == HELD_ALIAS_PREFIX ||
-        (entry != NULL && entry->stored.last_commit_ms >= commit_ms)) {
-        return;
+    struct group_subscription_value value;
+    if (write_last_commit(batch, group, name, offset_latest_value(offset)->commit_timestamp_ms,
+                          &value)) {
+        subscription_store_apply(group, name, &value);
     }
-    struct group_subscription_value value =
-        entry != NULL ? entry->stored : first_entry(group->shard->service, group, name, NULL);
-    value.last_commit_ms = commit_ms;
-    subscription_store_write(batch, wire_str(group->id), name, &value);
-    subscription_store_apply(group, name, &value);
+}
+
+void subscriptions_note_renamed_topic(struct coordinator_batch *batch, const struct group *group,
+                                      struct wire_str name, int64_t commit_ms)
+{
+    struct group_subscription_value value;
+    (void)write_last_commit(batch, group, name, commit_ms, &value);
 }
 
 void subscriptions_forget_births(struct coordinator_batch *batch, const struct group *group,

@@ -37,10 +37,13 @@ bool subscriptions_is_ahead_of_image(const struct group *group, struct wire_str 
  * batch, and sets the group's `updated_version` if that has stored them all. The errors are those
  * of coordinator_append. */
 enum kafka_error subscriptions_update(struct group *group, const struct string_set *subscribed);
+/* Stores an entry for each of these existing topics that has none. The errors are those of
+ * coordinator_append, and INVALID_COMMIT_OFFSET_SIZE if the group's owner has no memory left. */
+enum kafka_error subscriptions_require(struct group *group, const struct string_set *names);
 /* Call this when the last member has left. */
 void subscriptions_end_run(struct group *group);
 
-/* The next three functions add a record to `batch` if the change of offsets needs one. */
+/* The next four functions add a record to `batch` if the change of offsets needs one. */
 
 /* Precedes the first commit to a partition. `group` is NULL if the commit creates it. */
 void subscriptions_note_commit(struct coordinator_batch *batch, const struct group *group,
@@ -49,6 +52,11 @@ void subscriptions_note_commit(struct coordinator_batch *batch, const struct gro
  * effect in memory at once. */
 void subscriptions_note_deleted_topic(struct coordinator_batch *batch, struct group *group,
                                       struct wire_str name, const struct committed_offset *offset);
+/* Accompanies the offsets that leave `name` for a topic that was undeleted under another name. They
+ * may be all that shows that the group knew `name` before its current topic. `commit_ms` is the
+ * Unix time of their last commit. */
+void subscriptions_note_renamed_topic(struct coordinator_batch *batch, const struct group *group,
+                                      struct wire_str name, int64_t commit_ms);
 /* Ends the newborn state of the topic's partitions, when an operator deletes the offset of one. The
  * group then follows auto.offset.reset there, as the operator expects. */
 void subscriptions_forget_births(struct coordinator_batch *batch, const struct group *group,
