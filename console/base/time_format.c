@@ -125,6 +125,23 @@ static bool to_latest_occurrence(struct typed_time *t, int64_t now_ms, int64_t *
     return false;
 }
 
+/* Replaces the word with its date, which leaves the time of day to parse_date(). */
+static bool parse_yesterday(const char *rest, int64_t now_ms, struct typed_time *t)
+{
+    time_t now = (time_t)(now_ms / 1000);
+    struct tm day;
+    if (localtime_r(&now, &day) == NULL) {
+        return false;
+    }
+    day.tm_mday--;
+    timegm(&day); /* Carries into the month and the year. */
+    return (*rest == '\0' || *rest == 'T' || *rest == ' ') &&
+           parse_date(TEXT_FORMAT("%04d-%02d-%02d%s%s", day.tm_year + 1900, day.tm_mon + 1,
+                                  day.tm_mday, *rest != '\0' ? " " : "",
+                                  *rest != '\0' ? rest + 1 : ""),
+                      t);
+}
+
 bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms)
 {
     struct typed_time t = {0};
@@ -133,6 +150,9 @@ bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms)
         /* ListOffsets gives negative timestamps other meanings, such as "latest". */
         *at_ms = ago_ms < now_ms ? now_ms - ago_ms : 0;
         return true;
+    }
+    if (starts_with(word, "yesterday")) {
+        return parse_yesterday(word + strlen("yesterday"), now_ms, &t) && to_unix_ms(&t, at_ms);
     }
     if (strspn(word, "0123456789") == strlen("2026")) {
         return parse_date(word, &t) && to_unix_ms(&t, at_ms);

@@ -4,7 +4,7 @@
 
 #include "console/base/text_format.h"
 
-#define TIME_FORMAT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"
+#define TIME_FORMAT_USAGE "2h (ago), 14:30, yesterday, 2026-12-18T14:30"
 
 /* A typed time may come from a host whose clock is this far ahead of the console's. */
 enum { TIME_TOLERANCE_MS = 60000 };
@@ -12,6 +12,7 @@ enum { TIME_TOLERANCE_MS = 60000 };
 /* Parses a time in one of these forms:
  * - "90s", "1h30m", "3d" or ISO 8601's "PT1H30M": that long before `now_ms`;
  * - "14:30[:05[.250]]": the most recent occurrence of that time of day;
+ * - "yesterday": the beginning of that day, or with "yesterdayT14:30", that time on it;
  * - "2026-12-18[T14:30[:05[.250]]]", which may be in the future.
  * A comma may replace the decimal point, as in Kafka's log.
  * Times are local unless they end in Z or an offset such as +01:00, +0100 or +01. The form of

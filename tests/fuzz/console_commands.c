@@ -104,6 +104,7 @@ const struct console_command console_commands[] = {
     {"topic alter --filter t0 --replication-factor 1 --confirm cluster",
      WIRE_ALTER_PARTITION_REASSIGNMENTS, NULL},
     {"topic truncate --filter t0 --confirm t0", WIRE_DELETE_RECORDS, NULL},
+    {"group reset classic earliest t0 --confirm classic --timeout 2", WIRE_RESET_OFFSETS, NULL},
 };
 const size_t console_commands_count = ARRAY_LENGTH(console_commands);
 

@@ -122,11 +122,15 @@ const struct admin_result *admin_fetch_offsets(struct admin admin, const char *g
     return fetch_offsets(admin, group, (struct offset_fetch_request){.topics.count = -1});
 }
 
-const struct admin_result *admin_fetch_stable_offset(struct admin admin, const char *group,
-                                                     const char *topic, int32_t partition)
+const struct admin_result *admin_fetch_stable_offsets(struct admin admin, const char *group,
+                                                      struct admin_partitions partitions)
 {
-    struct offset_fetch_request_topic only = {wire_str(topic), {&partition, 1}};
-    return fetch_offsets(admin, group, (struct offset_fetch_request){.topics = {&only, 1}});
+    struct offset_fetch_request body = {};
+    FOR_EACH_ITEM(p, partitions) {
+        auto topic = ADMIN_TOPIC(admin.arena, body.topics, name, p->topic);
+        *PUSH_ITEM(admin.arena, topic->partition_indexes) = p->partition;
+    }
+    return fetch_offsets(admin, group, body);
 }
 
 const struct admin_result *admin_commit_offsets(struct admin admin, const char *group,

@@ -43,10 +43,10 @@ const struct admin_result *admin_remove_members(struct admin admin, const char *
 
 /* Sets the `offset` and `metadata` of an entry for each partition that has a committed offset. */
 const struct admin_result *admin_fetch_offsets(struct admin admin, const char *group);
-/* Does the same for one partition. Where the coordinator can, it returns UNSTABLE_OFFSET_COMMIT
- * while an open transaction has a commit for it (KIP-447). */
-const struct admin_result *admin_fetch_stable_offset(struct admin admin, const char *group,
-                                                     const char *topic, int32_t partition);
+/* Does the same for these partitions. Where the coordinator can, it returns UNSTABLE_OFFSET_COMMIT
+ * for one in which an open transaction has a commit (KIP-447). */
+const struct admin_result *admin_fetch_stable_offsets(struct admin admin, const char *group,
+                                                      struct admin_partitions partitions);
 /* Commits each `offset`, which a group with members refuses. `topic_id` may be NULL or zero.
  * Otherwise it is that of all the partitions, and from Kafka 4.2 on keeps the offsets from a new
  * topic of the same name. */

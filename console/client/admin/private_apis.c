@@ -80,6 +80,14 @@ const struct admin_result *admin_adopt_topic(struct admin admin, struct adopt_to
     return ADMIN_CALL(admin, adopt_topic, &request);
 }
 
+const struct admin_result *admin_reset_offsets(struct admin admin,
+                                               struct reset_offsets_request request)
+{
+    request.validate_only = admin.validate_only;
+    return ADMIN_CALL(admin, reset_offsets, &request,
+                      .node = cluster_coordinator(wire_str_dup(admin.arena, request.group_id)));
+}
+
 const struct admin_result *admin_list_adoptable(struct admin admin, int32_t broker)
 {
     struct list_adoptable_request body = {};

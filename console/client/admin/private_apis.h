@@ -20,6 +20,7 @@
 #include "common/wire/messages/list_deleted_topics.h"
 #include "common/wire/messages/purge_set_aside.h"
 #include "common/wire/messages/read_set_aside.h"
+#include "common/wire/messages/reset_offsets.h"
 #include "common/wire/messages/skip_damage.h"
 #include "console/client/admin/admin.h"
 
@@ -50,6 +51,9 @@ const struct admin_result *admin_alter_deleted_topic(struct admin admin,
                                                      struct alter_deleted_topic_request request);
 const struct admin_result *admin_adopt_topic(struct admin admin,
                                              struct adopt_topic_request request);
+/* Goes to the group's coordinator. Can validate. */
+const struct admin_result *admin_reset_offsets(struct admin admin,
+                                               struct reset_offsets_request request);
 
 /* These concern one broker's own logs. */
 const struct admin_result *admin_list_adoptable(struct admin admin, int32_t broker);

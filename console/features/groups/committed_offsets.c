@@ -123,3 +123,27 @@ void committed_offsets_send_share(struct admin_request *r, const char *group, bo
                                   partitions);
     }
 }
+
+const char *committed_offsets_advice(enum kafka_error code)
+{
+    switch (code) {
+    case KAFKA_UNKNOWN_MEMBER_ID:
+    case KAFKA_REBALANCE_IN_PROGRESS:
+    case KAFKA_ILLEGAL_GENERATION:
+    case KAFKA_NON_EMPTY_GROUP:
+        return "A consumer has joined the group. Nothing was changed; stop the consumer and retry.";
+    case KAFKA_GROUP_SUBSCRIBED_TO_TOPIC:
+        return "A member has subscribed to the topic. Stop that consumer and retry.";
+    case KAFKA_GROUP_AUTHORIZATION_FAILED:
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        return "Resetting offsets requires the READ permission on the group and its topics, and "
+               "deleting them requires DELETE on the group.";
+    case KAFKA_COORDINATOR_NOT_AVAILABLE:
+    case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+    case KAFKA_NOT_COORDINATOR:
+        return "The group coordinator is unavailable or loading. Nothing was changed; try again in "
+               "a few seconds.";
+    default:
+        return action_common_advice(code);
+    }
+}

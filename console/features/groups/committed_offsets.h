@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/base/prelude.h"
+#include "common/wire/kafka_error.h"
 
 struct action_plan;
 struct action_row;
@@ -32,3 +33,5 @@ void committed_offsets_send(struct admin_request *r, const char *group);
  * keeps its share state. `deletes_topics` deletes the state of all partitions of the rows' topics.
  */
 void committed_offsets_send_share(struct admin_request *r, const char *group, bool deletes_topics);
+/* Returns the remedy for an error of those requests. */
+const char *committed_offsets_advice(enum kafka_error code);

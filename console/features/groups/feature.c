@@ -40,13 +40,15 @@ static const struct command commands[] = {
     {"group describe --topology", "GROUP", "show the source and internal topics of a streams group",
      .view = &view_group_topology, .example = "word-count"},
     {"group reset", "GROUP TO [TOPIC[-PARTITION]]",
-     "reset a group's committed offsets, or a share group's start offsets. TO is earliest, latest, "
-     "an offset, a shift (+N or -N), a "
-     "time such as 14:30 or 2h (ago), current (latest where there is no commit), @FILE to read "
-     "offsets from a CSV file, or none to delete the offsets. With a topic, the reset covers all "
-     "its partitions, or those in TOPIC:0,1,2, and the group may be new. GROUP may be a pattern "
-     "such as '*'",
-     .action = &action_reset_matching, .file_action = &action_reset_file,
+     "move a group's offsets, even while it runs. TO is earliest, latest, an offset, +N, -N, a "
+     "time "
+     "such as 14:30, 2h (ago) or yesterday, current (latest where there is no commit), @FILE "
+     "(CSV), "
+     "or none to delete them. A topic selects all its partitions, or TOPIC:0,1,2. GROUP may be "
+     "new, "
+     "or a pattern such as '*'",
+     .confirm = "GROUP if it is running", .action = &action_reset_matching,
+     .file_action = &action_reset_file,
      .file_help = "FILE has the lines group,topic,partition,offset, and all its groups are reset",
      .file_synopsis = "@FILE", .options = COMMAND_SAVE_OPTIONS, .formats = "csv",
      .prepare = prepare_reset, .example = "billing 2h orders", .common = "move a group's offsets",
@@ -55,9 +57,10 @@ static const struct command commands[] = {
      "create a share group that starts at TO, which is as in `group reset`",
      .action = &action_create_share_group, .example = "workers earliest jobs"},
     {"group skip",
-     .help = "get a group past a bad record: copy the records from its committed offset through "
-             "OFFSET to a dead-letter topic, and commit the next offset when the group has no "
-             "members. It waits for that for 2 minutes, or for --timeout",
+     .help =
+         "get a group past a bad record: copy the records from its committed offset through "
+         "OFFSET to a dead-letter topic, and commit the next offset. A running group is paused for "
+         "that; one that cannot be is awaited for 2 minutes, or for --timeout",
      .action = &action_group_skip, .prepare = group_skip_prepare,
      .confirm = "GROUP, or access if the copies have more readers",
      .example = "billing orders:2 798 --confirm billing"},

@@ -1,8 +1,8 @@
 /* Gets a group past a record that its consumers cannot process.
  *
  * Happy path: the records from the committed offset through the bad one are copied to a dead-letter
- * topic (dead_letters.h). The next offset is then committed when the group is empty
- * (commit_when_empty.h).
+ * topic (dead_letters.h). The next offset is then committed while the group is paused or
+ * empty (commit_when_ready.h).
  *
  * Failure modes: the offset does not move unless the topic has every copy. If the commit does not
  * happen, the copies stay, and a repeated command finds them instead of writing them again.
@@ -17,7 +17,7 @@
 #include "console/core/engine/consequences.h"
 #include "console/core/text/topic_access.h"
 #include "console/features/groups/commands.h"
-#include "console/features/groups/commit_when_empty.h"
+#include "console/features/groups/commit_when_ready.h"
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/dead_letters.h"
 #include "console/features/groups/kinds.h"
@@ -25,11 +25,7 @@
 
 #define DETAIL_PREFIX "copies in "
 
-enum {
-    /* A consumer that is killed when the wait begins leaves after session.timeout.ms, 45 s. */
-    DEFAULT_WAIT_MS = 120000,
-    READ_TIMEOUT_MS = 25000 /* The records are read twice, perhaps from remote storage. */
-};
+enum { READ_TIMEOUT_MS = 25000 }; /* The records are read twice, perhaps from remote storage. */
 
 struct skip {
     int64_t offset;
@@ -225,7 +221,7 @@ static void refuse_without_copy(struct action_plan *plan, const struct action_sp
 {
     text_add(plan->notice, "Cannot skip: %s.", TEXT_SAFE(why));
     advice_add(plan->notice,
-               " To move the offset without any copy, stop the consumers and run: barnabas group "
+               " To move the offset without any copy, run: barnabas group "
                "reset %s %" PRId64 " %s:%d",
                ADVICE_NAME(spec->group), ((const struct skip *)spec->data)->offset + 1,
                ADVICE_NAME_AFTER(spec->group, spec->topic), (int)spec->partition);
@@ -428,7 +424,7 @@ static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
         describe_copies(plan, d, survey);
         describe_readers(plan, m, d);
     }
-    PLAN_DETAIL(plan, "commit", "as soon as the group has no members");
+    PLAN_DETAIL(plan, "commit", "while the group is paused, or else as soon as it has no members");
     return true;
 }
 
@@ -458,13 +454,14 @@ static void send_step(struct admin_request *r, const struct action *a)
         dead_letters_write(r, a->host, &data->letters, &skip->counts);
         return;
     }
-    commit_when_empty_start(
-        r, &(struct commit_when_empty){
-               .group = a->spec.group,
-               .type = data->type,
-               .wait_ms = a->host->wait_ms > 0 ? a->host->wait_ms : DEFAULT_WAIT_MS,
-               .stops = &a->stop,
-               .earlier_work = arena_strdup(&r->arena, describe_written(a, TEXT_BUFFER))});
+    commit_when_ready_start(
+        r, a,
+        &(struct commit_when_ready){.type = data->type,
+                                    .may_pause = true,
+                                    .accepts_progress = true,
+                                    .refusal = "Not skipped",
+                                    .earlier_work =
+                                        arena_strdup(&r->arena, describe_written(a, TEXT_BUFFER))});
 }
 
 /* Only the copies precede another step, and their acknowledgement needs no confirming poll. */

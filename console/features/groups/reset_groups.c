@@ -286,6 +286,7 @@ const struct action_ops action_reset_groups = {
     .plan = plan_resets,
     .preview.kafka_command = kafka_command,
     .send = send_requests,
+    .verify = reset_offsets_verify,
     .replay.lasting_effect = "any processing of records by consumers since the reset",
     .replay.undo = undo,
     RESET_OFFSETS_OPS,
@@ -296,6 +297,9 @@ static enum err select_groups(struct action_spec *spec, const struct model *m,
                               struct err_text *text)
 {
     struct reset *reset = spec->data;
+    if (reset->when_stopped) {
+        return ERR_FAIL(text, ERR_INVALID, "--when-stopped waits for one group; name that group");
+    }
     int count = reset->path != NULL ? reset->list.count : m->group_count;
     reset->groups = arena_array(&spec->arena, (size_t)count + 1, sizeof(char *));
     spec->ops = &action_reset_groups;
@@ -354,6 +358,7 @@ const struct action_ops action_reset_matching = {
 const struct action_ops action_reset_file = {
     .data_size = sizeof(struct reset),
     .arguments = {set_file},
+    .parameters = reset_offsets_parameters,
     .resolve = select_groups,
     .reads.poll_scope = poll_scope,
 };

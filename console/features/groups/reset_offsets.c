@@ -1,11 +1,15 @@
-/* Resets a consumer group's committed offsets (KIP-122). As in kafka-consumer-groups.sh, the group
- * must be inactive or new, and targets are clamped to the range of the log. A named topic is reset
+/* Resets a consumer group's committed offsets (KIP-122). As in kafka-consumer-groups.sh, targets
+ * are clamped to the range of the log. A named topic is reset
  * in all its partitions; without a topic, only the existing commits are, and in a streams group
  * only those of its source topics.
  *
  * Unlike there, an offset or a future time that no selected partition has reached is refused, and
  * so is a file's offset beyond the end of its partition. Clamping the Unix time 1799176953002 to
  * the end would turn a replay into a skip.
+ *
+ * A group with members is paused for the reset if its coordinator can do that, or awaited with
+ * --when-stopped (running_group.h). It commits all the time, so its rows keep the offsets of the
+ * preview as `before`, and are sent whatever the offsets are by then.
  *
  * A share group's start offsets are reset in the same way. Its rows have the detail "share", so
  * that an undo recreates a deleted group with the right type. */
@@ -23,15 +27,28 @@
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/topology.h"
+#include "console/features/groups/commit_when_ready.h"
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/group_rights.h"
 #include "console/features/groups/kinds.h"
+#include "console/features/groups/running_group.h"
+
+/* The detail of a row that is reset in a pause. Its group is expected to move on at once. */
+#define PAUSE_DETAIL "running"
 
 /* The data of a plan. */
 struct reset_plan {
     const struct group_type *type;
+    enum reset_method method;
     bool creates_group;
     bool deletes_topics; /* All offsets of the rows' topics are deleted. */
+};
+
+const struct parameter reset_offsets_parameters[] = {
+    {"when-stopped", 0, nullptr,
+     "do not pause a running group, but wait until its consumers stop, for 2 minutes or --timeout",
+     STORED_IN(struct reset, when_stopped), .at_prompt = true, .position = 511},
+    {.name = nullptr},
 };
 
 static bool parse_number(const char *word, int64_t *out)
@@ -152,6 +169,9 @@ enum err reset_offsets_check_scope(struct action_spec *spec, const struct model 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
     struct reset *reset = spec->data;
+    bool is_missing =
+        m->parts[MODEL_GROUPS].state == MODEL_READ && model_find_group(m, spec->group) == NULL;
+    spec->query = is_missing ? NULL : running_group_query;
     reset->list = offset_list_of_group(reset->list, spec->group);
     if (reset->path != NULL && reset->list.count == 0) {
         return ERR_FAIL(text, ERR_NOT_FOUND, "%.200s has no offsets of group %.249s", reset->path,
@@ -269,24 +289,32 @@ struct planner {
     const struct model *model;
     const struct model_group *group;
     const struct group_type *type;
+    enum reset_method method;
+    bool restores_moved;    /* The undo covers offsets that the group has moved since. */
     char blocker[TEXT_MAX]; /* Why a partition prevents the reset, or empty. */
     bool waits;             /* The log offsets of a partition have not arrived. */
     int overshoot_count;    /* The rows whose target lies beyond the end of the log. */
     char overshoot[TEXT_MAX]; /* The explanation for the first of them. */
 };
 
+/* Returns the row of the preview in the place of the next one, if it is for that partition. */
+static const struct action_row *find_previewed(const struct planner *pl, const char *topic,
+                                               int32_t partition)
+{
+    const struct action_plan *shown = pl->plan->previewed;
+    int index = pl->plan->row_count;
+    const struct action_row *row =
+        shown != NULL && index < shown->row_count ? &shown->rows[index] : NULL;
+    return row != NULL && row->partition == partition && str_equal(row->topic, topic) ? row : NULL;
+}
+
 /* "Earliest" and "latest" keep moving, so the offset that the operator saw in the preview is
  * reused while it is in the log. */
 static int64_t keep_previewed(const struct planner *pl, const struct model_partition *p,
                               int64_t target)
 {
-    int index = pl->plan->row_count;
-    if (pl->plan->previewed == NULL || index >= pl->plan->previewed->row_count) {
-        return target;
-    }
-    const struct action_row *row = &pl->plan->previewed->rows[index];
-    return row->partition == p->partition && strcmp(row->topic, p->topic->name) == 0 &&
-                   row->after >= p->log_start_offset && row->after <= p->high_watermark
+    const struct action_row *row = find_previewed(pl, p->topic->name, p->partition);
+    return row != NULL && row->after >= p->log_start_offset && row->after <= p->high_watermark
                ? row->after
                : target;
 }
@@ -341,13 +369,37 @@ static bool overshoots(const struct planner *pl)
            (reset->target == TO_LIST || pl->overshoot_count == pl->plan->row_count);
 }
 
+/* Returns true if the row is sent whatever the group's offset is by then. A running consumer may be
+ * ahead of its commit, and a share group may have acknowledged records above its start offset. */
+static bool overwrites_any_offset(const struct planner *pl)
+{
+    const struct reset *reset = pl->spec->data;
+    bool is_conditional = pl->spec->undo && !pl->restores_moved;
+    return reset->target != TO_CURRENT &&
+           (pl->type->has_share_state || (pl->method != RESET_AT_ONCE && !is_conditional));
+}
+
+/* A running group's commits must not outdate the preview. `current` depends on the offset, however,
+ * where the preview has found none. */
+static int64_t find_old_offset(const struct planner *pl, const struct partition_offset *to)
+{
+    const struct reset *reset = pl->spec->data;
+    const struct action_row *shown = find_previewed(pl, to->topic, to->partition);
+    if (shown != NULL && pl->method != RESET_AT_ONCE &&
+        (overwrites_any_offset(pl) ||
+         (reset->target == TO_CURRENT && shown->before != MODEL_NONE))) {
+        return shown->before;
+    }
+    return committed_offsets_find(pl->group, to->topic, to->partition);
+}
+
 /* Adds a row. For TO_LIST, to->offset is the new offset, or MODEL_NONE to delete it. */
 static void add_row(struct planner *pl, const struct partition_offset *to)
 {
     struct action_plan *plan = pl->plan;
     const struct reset *reset = pl->spec->data;
     const struct model_partition *p = model_find_partition(pl->model, to->topic, to->partition);
-    int64_t committed = committed_offsets_find(pl->group, to->topic, to->partition);
+    int64_t committed = find_old_offset(pl, to);
     bool deletes = reset->target == TO_NOTHING || to->offset == MODEL_NONE;
     const char *blocker = find_blocker(reset, p, committed, deletes);
     int64_t after = deletes ? MODEL_NONE : MODEL_UNKNOWN;
@@ -359,8 +411,8 @@ static void add_row(struct planner *pl, const struct partition_offset *to)
         note_overshoot(pl, p, to);
     }
     pl->waits = pl->waits || after == MODEL_UNKNOWN;
-    /* Records above a start offset may be acknowledged, so the same offset is a change too. */
-    bool rewrites = pl->type->has_share_state && !deletes && reset->target != TO_CURRENT;
+    bool rewrites = overwrites_any_offset(pl) &&
+                    (!deletes || (pl->method != RESET_AT_ONCE && committed != MODEL_NONE));
     plan->change_count += after != committed || rewrites;
     plan->rows[plan->row_count++] = (struct action_row){
         .topic = arena_strdup(&plan->arena, to->topic),
@@ -368,9 +420,19 @@ static void add_row(struct planner *pl, const struct partition_offset *to)
         .partition = to->partition,
         .before = committed,
         .after = after,
-        .detail = pl->type->has_share_state ? pl->type->name : NULL,
+        .detail = pl->type->has_share_state      ? pl->type->name
+                  : pl->method == RESET_IN_PAUSE ? PAUSE_DETAIL
+                                                 : NULL,
         .rewrites = rewrites,
         .data = p == NULL ? NULL : arena_dup(&plan->arena, &p->high_watermark, sizeof(int64_t))};
+}
+
+/* Returns the offset by which an undo judges whether someone else has changed it since. Progress is
+ * no such change for a group that was reset while it ran. */
+static int64_t find_undone_offset(const struct planner *pl, const struct action_row *row)
+{
+    int64_t committed = committed_offsets_find(pl->group, row->topic, row->partition);
+    return pl->restores_moved ? MIN(committed, row->after) : committed;
 }
 
 static void add_undo_rows(struct planner *pl)
@@ -385,10 +447,11 @@ static void add_undo_rows(struct planner *pl)
         if (p == NULL || !uuid_equal(&p->topic->id, &row->topic_id)) {
             action_leave_out(pl->plan, row->topic, row->partition, "the topic was deleted%s",
                              p == NULL ? "" : " and recreated");
-        } else if (!undo_restores_number(
-                       pl->plan, row,
-                       committed_offsets_find(pl->group, row->topic, row->partition))) {
+        } else if (!undo_restores_number(pl->plan, row, find_undone_offset(pl, row))) {
             continue;
+        } else if (old == MODEL_NONE && pl->method == RESET_IN_PAUSE) {
+            action_leave_out(pl->plan, row->topic, row->partition,
+                             "it had no offset, and the group must stop before one is deleted");
         } else if (old != MODEL_NONE && model_known(p->high_watermark) &&
                    clamp(old, p->log_start_offset, p->high_watermark) != old) {
             action_leave_out(pl->plan, row->topic, row->partition,
@@ -459,32 +522,21 @@ static void add_rows(struct planner *pl)
 static bool is_blocked_by_members(const struct planner *pl)
 {
     const struct model_group *g = pl->group;
+    bool is_running = g->member_count > 0 || running_group_must_stop(pl->spec);
+    if (pl->method == RESET_WHEN_STOPPED ||
+        (pl->method == RESET_IN_PAUSE &&
+         !committed_offsets_any(pl->plan, committed_offsets_deletes))) {
+        return false;
+    }
     FOR_EACH(row, pl->plan->rows, pl->plan->row_count) {
         const struct model_offset *o =
             model_find_offset(g, g->offset_count, row->topic, row->partition);
         if (row->after != MODEL_NONE || (o != NULL && !o->is_unsubscribed)) {
-            return g->member_count > 0;
+            return is_running;
         }
     }
     /* Stopping the consumers does not help an undo of offsets that have moved on. */
-    return g->member_count > 0 && pl->plan->row_count == 0 && !pl->spec->undo;
-}
-
-static void refuse_active_group(const struct planner *pl)
-{
-    struct action_plan *plan = pl->plan;
-    const struct model_group *g = pl->group;
-    /* The operator wants to check the targets before stopping the consumers. */
-    plan->pending = pl->waits && pl->blocker[0] == '\0';
-    text_add(plan->notice,
-             "Cannot reset: the group has %d active member%s. Stop its consumers first.",
-             g->member_count, text_plural(g->member_count));
-    if (pl->type->accepts_leave_group && g->group[0] != '-') {
-        advice_add(plan->notice,
-                   " If they were killed, wait, or run: barnabas group remove-member %s all "
-                   "--confirm %s",
-                   ADVICE_NAME(g->group), ADVICE_NAME(g->group));
-    }
+    return is_running && pl->plan->row_count == 0 && !pl->spec->undo;
 }
 
 static void validate_targets(const struct planner *pl)
@@ -511,8 +563,15 @@ static void validate(const struct planner *pl)
                  pl->spec->undo ? "now belongs to" : "already belongs to", pl->type->name);
     } else if (!committed_offsets_are_known(plan, pl->group, "reset")) {
         return;
+    } else if (running_group_awaits_answer(pl->spec, pl->group)) {
+        PLAN_WAIT(plan, "Waiting for the group's coordinator.");
+    } else if (reset->when_stopped && pl->type->has_share_state) {
+        text_add(notice, "Cannot reset: --when-stopped does not apply to a share group. Stop its "
+                         "consumers, and omit the option.");
     } else if (is_blocked_by_members(pl)) {
-        refuse_active_group(pl);
+        /* The operator wants to check the targets before stopping the consumers. */
+        plan->pending = pl->waits && pl->blocker[0] == '\0';
+        running_group_refuse(plan, pl->spec, pl->group);
     } else if (plan->row_count == 0 && !pl->spec->undo && reset->target == TO_LIST) {
         text_add(notice, "Cannot reset: the file does not list these partitions.");
     } else if (plan->row_count == 0 && !pl->spec->undo) {
@@ -562,7 +621,11 @@ static void warn_about_state(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
     bool moves_offset = ARRAY_ANY(row, plan->rows, plan->row_count, row->before != row->after);
-    if (pl->group->member_count > 0) {
+    if (pl->method == RESET_IN_PAUSE) {
+        PLAN_NOTE(plan,
+                  "The consumers keep running. They give up the topics for a few seconds, and "
+                  "then continue at the new offsets.");
+    } else if (pl->method == RESET_AT_ONCE && pl->group->member_count > 0) {
         PLAN_NOTE(plan, "No member subscribes to these topics, so the group keeps running. An undo "
                         "requires stopping its consumers.");
     } else if (pl->type->has_share_state) {
@@ -597,6 +660,60 @@ static void describe_scope(const struct action_spec *spec, const struct group_ty
     }
 }
 
+static bool sets_any_offset(const struct action_spec *spec)
+{
+    const struct reset *reset = spec->data;
+    return spec->undo
+               ? ARRAY_ANY(row, spec->entry->rows, spec->entry->row_count, model_known(row->before))
+               : reset->target != TO_NOTHING;
+}
+
+/* The members of a crash loop come and go, which must not outdate a preview. */
+static enum reset_method choose_method(const struct planner *pl)
+{
+    const struct reset *reset = pl->spec->data;
+    const struct action_plan *previewed = pl->plan->previewed;
+    const struct reset_plan *shown = previewed != NULL ? previewed->data : NULL;
+    bool is_running =
+        pl->group->member_count > 0 || (shown != NULL && shown->method == RESET_IN_PAUSE);
+    if (reset->when_stopped) {
+        return pl->group->group != NULL ? RESET_WHEN_STOPPED : RESET_AT_ONCE;
+    }
+    return is_running && running_group_can_pause(pl->spec) && sets_any_offset(pl->spec)
+               ? RESET_IN_PAUSE
+               : RESET_AT_ONCE;
+}
+
+static void describe_group(const struct planner *pl)
+{
+    const struct model_group *g = pl->group;
+    char *line = action_add_detail(pl->plan, "group");
+    text_add(line, "%s, ", TEXT_SAFE(pl->spec->group));
+    if (g->group == NULL) {
+        text_add(line, "which does not exist yet");
+    } else if (pl->method == RESET_AT_ONCE) {
+        text_add(line, "state %s, coordinator %d", TEXT_SAFE(text_or(g->state, "unknown")),
+                 (int)g->coordinator);
+    } else {
+        text_add(line, "%s",
+                 pl->method == RESET_IN_PAUSE ? "which is running"
+                                              : "once its consumers have stopped");
+    }
+}
+
+static bool undoes_pause(const struct action_spec *spec)
+{
+    return spec->undo && spec->entry->row_count > 0 &&
+           str_equal(spec->entry->rows->detail, PAUSE_DETAIL);
+}
+
+static void require_confirmation(const struct planner *pl)
+{
+    if (pl->plan->possible && (pl->method == RESET_IN_PAUSE || pl->restores_moved)) {
+        text_format(pl->plan->confirm_name, "%s", pl->spec->group);
+    }
+}
+
 static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, struct err_text *text)
 {
@@ -608,7 +725,9 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     bool is_whole = reset->target != TO_LIST && spec->topic[0] == '\0' && spec->mark_count == 0;
     struct planner pl = {plan, spec, m, .group = g != NULL ? g : &new_group};
     pl.type = g == NULL && reset->is_share ? &group_types[GROUP_SHARE] : group_type_of(pl.group);
-    struct reset_plan data = {pl.type, g == NULL,
+    pl.method = choose_method(&pl);
+    pl.restores_moved = undoes_pause(spec);
+    struct reset_plan data = {pl.type, pl.method, g == NULL,
                               reset->target == TO_NOTHING && spec->mark_count == 0 &&
                                   spec->partition < 0};
     text_add(plan->title, "Reset the offsets of group %s", text_sanitize(spec->group, safe));
@@ -618,12 +737,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
         action_set_missing_group_error(m, spec->group, text);
         return false;
     }
-    if (g == NULL) {
-        PLAN_DETAIL(plan, "group", "%s, which does not exist yet", safe);
-    } else {
-        PLAN_DETAIL(plan, "group", "%s, state %s, coordinator %d", safe,
-                    TEXT_SAFE(text_or(g->state, "unknown")), (int)g->coordinator);
-    }
+    describe_group(&pl);
     describe_scope(spec, pl.type, action_add_detail(plan, "scope"));
     target_text(spec, pl.type->offset_name, action_add_detail(plan, "to"));
     plan->phases = 1u << ACTION_PHASE_OFFSETS;
@@ -642,6 +756,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     if (g != NULL && plan->possible) {
         warn_about_state(&pl);
     }
+    require_confirmation(&pl);
     return true;
 }
 
@@ -759,6 +874,17 @@ static void on_probe(void *ctx, UNUSED const struct admin_result *result)
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct reset_plan *data = a->plan.data;
+    if (data->method != RESET_AT_ONCE) {
+        const struct reset *reset = a->spec.data;
+        commit_when_ready_start(
+            r, a,
+            &(struct commit_when_ready){.type = data->type->id,
+                                        .may_pause = data->method == RESET_IN_PAUSE,
+                                        .only_advances = reset->target == TO_LATEST,
+                                        .refusal = "Not reset",
+                                        .earlier_work = ""});
+        return;
+    }
     if (!data->creates_group) {
         send_changes(r, a->spec.group);
         return;
@@ -778,30 +904,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              text_plural(a->plan.change_count), TEXT_SAFE(a->spec.group));
 }
 
-const char *reset_offsets_advice(enum kafka_error code)
-{
-    switch (code) {
-    case KAFKA_UNKNOWN_MEMBER_ID:
-    case KAFKA_REBALANCE_IN_PROGRESS:
-    case KAFKA_ILLEGAL_GENERATION:
-    case KAFKA_NON_EMPTY_GROUP:
-        return "A consumer has joined the group. Nothing was changed; stop the consumer and retry.";
-    case KAFKA_GROUP_SUBSCRIBED_TO_TOPIC:
-        return "A member has subscribed to the topic. Stop that consumer and retry.";
-    case KAFKA_GROUP_AUTHORIZATION_FAILED:
-    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        return "Resetting offsets requires the READ permission on the group and its topics, and "
-               "deleting them requires DELETE on the group.";
-    case KAFKA_COORDINATOR_NOT_AVAILABLE:
-    case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
-    case KAFKA_NOT_COORDINATOR:
-        return "The group coordinator is unavailable or loading. Nothing was changed; try again in "
-               "a few seconds.";
-    default:
-        return action_common_advice(code);
-    }
-}
-
 bool reset_offsets_verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
@@ -815,6 +917,17 @@ bool reset_offsets_verify(const struct action *a, const struct model *m, char no
     return matching == a->plan.row_count;
 }
 
+/* A running group moves on from the new offsets before a poll can see them. */
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct reset_plan *data = a->plan.data;
+    if (data->method == RESET_AT_ONCE || a->result != ACTION_DONE) {
+        return reset_offsets_verify(a, m, now);
+    }
+    text_add(now, "the consumers continue at the new offsets");
+    return true;
+}
+
 const struct action_ops action_reset = {
     .name = "reset",
     RESET_OFFSETS_ARGUMENTS,
@@ -825,6 +938,7 @@ const struct action_ops action_reset = {
     ACTION_READS_GROUP,
     .preview.kafka_command = kafka_command,
     .send = send_request,
+    .verify = verify,
     .outcome.done = format_success,
     .outcome.unknown =
         "The reset may have succeeded and will not be retried. Check the group's committed "

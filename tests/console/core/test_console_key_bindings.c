@@ -18,6 +18,7 @@
 #include "console/features/settings/screens.h"
 #include "console/features/topics/screens.h"
 #include "tests/console/fixtures/cluster_snapshot_fixture.h"
+#include "tests/console/fixtures/reset_query_fixture.h"
 #include "tests/support/test_main.h"
 
 enum { ROWS = 24 };
@@ -29,6 +30,7 @@ static void keys(const char *text)
 {
     for (; *text != '\0'; text++) {
         ui_key(&ui, *text, ROWS);
+        skip_coordinator_query(&ui.action, ui.model);
     }
 }
 

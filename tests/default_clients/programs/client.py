@@ -1,6 +1,8 @@
 """librdkafka, aiokafka and kafka-python with their default settings. ../clients.py describes the input and the output.
 
-Usage: client.py librdkafka|aiokafka|kafka-python produce|consume BOOTSTRAP TOPIC
+Usage: client.py librdkafka|aiokafka|kafka-python produce|consume BOOTSTRAP TOPIC [SETTING=VALUE...]
+
+Only the consumer of librdkafka takes settings.
 """
 
 import asyncio
@@ -14,7 +16,7 @@ lazy import aiokafka
 lazy import confluent_kafka
 lazy import kafka
 
-LIBRARY, ROLE, BOOTSTRAP, TOPIC = sys.argv[1:]
+LIBRARY, ROLE, BOOTSTRAP, TOPIC, *SETTINGS = sys.argv[1:]
 
 
 def print_line(*words):
@@ -53,7 +55,8 @@ def produce_with_librdkafka():
 
 
 def consume_with_librdkafka():
-    with confluent_kafka.Consumer({'bootstrap.servers': BOOTSTRAP, 'group.id': TOPIC}) as consumer:
+    settings = dict(setting.split('=', 1) for setting in SETTINGS)
+    with confluent_kafka.Consumer({'bootstrap.servers': BOOTSTRAP, 'group.id': TOPIC} | settings) as consumer:
         consumer.subscribe([TOPIC])
         while is_input_open():
             record = consumer.poll(1)

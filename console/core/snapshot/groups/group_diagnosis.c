@@ -163,7 +163,9 @@ static void add_reset(const struct subject *s, const char *purpose, const char *
 {
     const char *topic = ADVICE_NAME_AFTER(s->group->group, s->offset->topic);
     advice_add(out, "; %s, %srun: barnabas group reset %s %s %s:%d", purpose,
-               s->group->member_count > 0 ? "stop the consumers and " : "",
+               s->group->member_count > 0 && s->group->reporter == MODEL_NO_BROKER
+                   ? "stop the consumers and "
+                   : "",
                ADVICE_NAME(s->group->group), to, topic, (int)s->offset->partition);
 }
 

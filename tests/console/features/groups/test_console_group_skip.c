@@ -8,6 +8,9 @@
 #include "common/wire/messages/metadata.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/offset_fetch.h"
+#include "common/wire/messages/reset_offsets.h"
+#include "common/wire/reset_step.h"
+#include "console/client/config/cluster_context.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/partition_requests.h"
 #include "console/core/model/derive.h"
@@ -19,6 +22,7 @@
 
 enum { HOUR_MS = 3600000, WAIT_MS = 120000 };
 
+static struct target target;
 static struct action action;
 static struct admin_request request;
 static struct dead_letter_survey survey;
@@ -31,6 +35,7 @@ static int setup(UNUSED void **state)
         .is_topic_missing = true,
         .last = SKIPPED_RECORD,
         .records = 3};
+    target.standard_apis = true;
     clock_freeze(NOW_MS);
     return 0;
 }
@@ -58,7 +63,7 @@ static void deliver(struct cluster_state s)
 
 static void preview(struct cluster_state s, const char *arguments)
 {
-    static const struct action_host host = {0};
+    static const struct action_host host = {.target = &target};
     struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
@@ -151,7 +156,7 @@ static void answer_round(int members, int64_t committed, enum kafka_error code)
     struct describe_groups_response_member member = {0};
     struct describe_groups_response_group described = {.members = {&member, members}};
     struct offset_fetch_response_partition p = {.committed_offset = committed, .error_code = code};
-    struct offset_fetch_response_topic t = {.partitions = {&p, 1}};
+    struct offset_fetch_response_topic t = {.name = wire_str("a"), .partitions = {&p, 1}};
     respond(WIRE_DESCRIBE_GROUPS, &(struct describe_groups_response){.groups = {&described, 1}});
     struct metadata_response_topic topic = {.name = wire_str("a"),
                                             .topic_id = action.plan.rows->topic_id};
@@ -235,6 +240,41 @@ static void test_commit_that_may_have_been_applied(UNUSED void **state)
     expect_outcome(ACTION_UNKNOWN, "may have moved");
 }
 
+static void answer_step(enum reset_step step, enum kafka_error code, enum reset_state state,
+                        int64_t committed)
+{
+    assert_int_equal(sent.api_key, WIRE_RESET_OFFSETS);
+    const struct reset_offsets_request *body = sent.body;
+    assert_int_equal(body->step, step);
+    if (step == RESET_STEP_STORE) {
+        assert_int_equal(body->topics.items->partitions.items->expected_offset, committed);
+    }
+    respond(WIRE_RESET_OFFSETS,
+            &(struct reset_offsets_response){code, WIRE_STR_NULL, (int8_t)state, {&committed, 1}});
+}
+
+static void test_coordinator_moves_in_the_pause(UNUSED void **state)
+{
+    const struct {
+        int64_t committed;
+        enum reset_step next;
+        enum action_result result;
+    } after_move[] = {{51, RESET_STEP_STORE, ACTION_DONE},
+                      {53, RESET_STEP_RESUME, ACTION_DONE},
+                      {60, RESET_STEP_RESUME, ACTION_UNKNOWN}};
+    target.standard_apis = false;
+    FOR_EACH(c, after_move, ARRAY_LENGTH(after_move)) {
+        start_waiting();
+        answer_step(RESET_STEP_PAUSE, KAFKA_NONE, RESET_STATE_RUNNING, 50);
+        answer_step(RESET_STEP_PAUSE, KAFKA_NOT_COORDINATOR, RESET_STATE_RUNNING, -1);
+        answer_step(RESET_STEP_PAUSE, KAFKA_NONE, RESET_STATE_READY, 51);
+        answer_step(RESET_STEP_STORE, KAFKA_NOT_COORDINATOR, RESET_STATE_RUNNING, 51);
+        answer_step(RESET_STEP_PAUSE, KAFKA_NONE, RESET_STATE_READY, c->committed);
+        answer_step(c->next, KAFKA_NONE, RESET_STATE_READY, c->committed);
+        expect_outcome(c->result, "offset");
+    }
+}
+
 static void test_timestamps(UNUSED void **state)
 {
     const int64_t none = INT64_MAX;
@@ -266,6 +306,7 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_waits_again_after_a_member_joins, setup, teardown),
         cmocka_unit_test_setup_teardown(test_gives_up_without_a_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(test_commit_that_may_have_been_applied, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_coordinator_moves_in_the_pause, setup, teardown),
         cmocka_unit_test(test_timestamps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

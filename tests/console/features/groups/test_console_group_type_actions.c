@@ -39,6 +39,7 @@ static void preview(const char *type, const char *line)
     teardown(NULL);
     assert_int_equal(parse_command(&spec, line, NOW_MS, &why), ERR_NONE);
     assert_int_equal(action_open(&action, m, "host:9092", &spec, &why), ERR_NONE);
+    skip_coordinator_query(&action, m);
     model_unref(m);
 }
 

@@ -197,6 +197,7 @@ static void open_undo(struct action *a, uint64_t topic_id, int64_t old_offset)
     action_free(a);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     assert_int_equal(action_open(a, m, "x", &spec, &why), ERR_NONE);
+    skip_coordinator_query(a, m);
     model_unref(m);
 }
 
@@ -227,6 +228,7 @@ static void test_whole_group_reset_mentions_marks(void **state)
     assert_int_equal(parse_reset(&spec, "latest", &why), ERR_NONE);
     spec.marks = arena_alloc(&spec.arena, sizeof *spec.marks);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
+    skip_coordinator_query(&a, m);
     assert_true(panel_contains(&a, "all committed offsets (to reset fewer, mark rows with Space)"));
     assert_int_equal(a.plan.row_count, 4);
     model_unref(m);

@@ -73,7 +73,7 @@ class SkipTest(RecordsTest):
         process = subprocess.Popen(self.command + self.skip_words(offset), env=self.env, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.addCleanup(process.__exit__, None, None, None)
         self.addCleanup(process.kill)
-        self.assertTrue(any('still has 1 member' in line for line in process.stderr))
+        self.assertTrue(any(' left). ' in line for line in process.stderr))
         return process
 
     def copies(self, topic=None):
@@ -159,7 +159,7 @@ class Skip(SkipTest):
         self.stage()
         *_, leave = self.join()
         failure = self.skip(7, '--timeout', '3', status=1)
-        self.assertRegex(failure, r'still has 1 member, so the offset has not moved. \S+ has the copies of 3 records.\nStop the consumers')
+        self.assertRegex(failure, r'(still has 1 member|given up its partitions), so the offset has not moved. \S+ has the copies of 3 records.\n(Stop the consumers|The group goes on)')
         self.assertNotIn('To undo', failure)
         self.assertEqual((self.committed(), self.copied_offsets()), (5, [5, 6, 7]))
         process = self.start_skip(7)
@@ -185,7 +185,7 @@ class Skip(SkipTest):
         self.create()
         self.fill()
         leave()
-        self.assertIn('has been recreated, so the offset has not moved', process.stdout.read())
+        self.assertIn('deleted or recreated, so the offset has not moved', process.stdout.read())
         self.assertEqual(process.wait(), 1)
         fetched, = self.call('OffsetFetch', 8, Groups=[dict(GroupId=self.group, Topics=None)])['Groups']
         # Barnabas lists where the group starts in the new topic, and Kafka lists nothing.

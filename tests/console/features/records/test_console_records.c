@@ -284,7 +284,7 @@ static void test_parse_time(void **state)
                                         "PT1MS",
                                         "6M",
                                         "12:00:00:00",
-                                        "yesterday",
+                                        "tomorrow",
                                         "-2h"};
     char text[TEXT_MAX];
     int64_t at = 0;
@@ -312,6 +312,9 @@ static void test_parse_time(void **state)
     assert_time("2026-12-18T04:00:00.000-08", NOW);
     assert_time("2026-12-19T12:00:00.000Z", NOW + 86400000);
     assert_time("P1DT1H30M0.5S", NOW - 91800500);
+    assert_time("yesterday", NOW - 37 * INT64_C(3600000));
+    assert_time("yesterdayT13:00", NOW - 86400000);
+    assert_false(time_parse("yesterdays", NOW, &at));
     assert_time("pt5m", NOW - 300000);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         assert_false(time_parse(wrong[i], NOW, &at));
