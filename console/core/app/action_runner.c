@@ -387,9 +387,6 @@ static bool is_unauthorized_export(const struct runner *p)
 static int status_of(const struct runner *p)
 {
     const struct action *a = p->action;
-    if (is_unauthorized_export(p)) {
-        return action_left_out_count(a) > 0 ? RUN_ACTION_FAILED : RUN_ACTION_DONE;
-    }
     if ((!p->planned && p->start_error.text[0] == '\0') || p->validating) {
         return RUN_ACTION_UNKNOWN;
     }
@@ -498,7 +495,9 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
         run_loop(&p);
         print_progress_end(&p.progress);
         report_remaining_drift(p.action);
-        status = status_of(&p);
+        status = is_unauthorized_export(&p) && action_left_out_count(p.action) == 0
+                     ? RUN_ACTION_DONE
+                     : status_of(&p);
         if (status == RUN_ACTION_DONE && !o->dry_run && p.action->plan.is_declared) {
             change_journal_supersede(run->journal, p.action);
         }

@@ -104,7 +104,8 @@ char *selection_describe_topics(const struct selection *s, char out[TEXT_MAX])
 char *selection_describe(const struct selection *s, char out[TEXT_MAX])
 {
     const char *topics = selection_describe_topics(s, TEXT_BUFFER);
-    if (s->partition_count == ARRAY_SUM(int, t, s->topics, s->topic_count, (*t)->partition_count)) {
+    int whole_count = ARRAY_SUM(int, t, s->topics, s->topic_count, (*t)->partition_count);
+    if (s->partition_count == whole_count) {
         return text_format(out, "%s", topics);
     }
     return s->partition_count == 1
