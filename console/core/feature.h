@@ -28,9 +28,10 @@ struct feature {
     const struct command_noun *nouns;
     const struct command *commands;
     const struct command_alias *aliases;
-    const struct parameter *options;         /* Those that set a client setting. */
-    const struct placeholder *placeholders;  /* text/command_completion.h */
-    const struct action_ops *const *actions; /* The kinds that the change journal names. */
+    const struct parameter *options;             /* Those that set a client setting. */
+    const struct placeholder *placeholders;      /* text/command_completion.h */
+    const struct action_ops *const *actions;     /* The kinds that the change journal names. */
+    const struct command_vocabulary *vocabulary; /* text/command_phrases.h */
 
     /* Its data. */
     const struct client_settings *settings;          /* client/config/client_config.h */

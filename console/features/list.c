@@ -28,6 +28,7 @@
     X(manifest)                                                                                    \
     X(migration)                                                                                   \
     X(bundle)                                                                                      \
+    X(vocabulary)                                                                                  \
     /* The end of the list. */
 
 #define DECLARE(name) extern const struct feature feature_##name;

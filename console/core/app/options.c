@@ -4,6 +4,8 @@
 
 #include "console/core/app/command_table.h"
 #include "console/core/engine/marked.h"
+#include "console/core/text/command_phrases.h"
+#include "console/core/text/command_suggestions.h"
 
 enum { DEFAULT_SAMPLE_MS = 15000, MAX_GIVEN_OPTIONS = 128 };
 
@@ -85,13 +87,17 @@ static void report_unknown_option(const char *word, struct err_text *text)
             nearest = row->name;
         }
     }
-    const char *command = command_find_by_keywords(command_table(), COMMAND_IN_SHELL, name);
+    const char *command = command_suggestions_find_for_option(command_table(), name);
+    struct phrase_match phrase =
+        command_phrases_match(command_table(), COMMAND_IN_SHELL, (const char *[]){name}, 1);
     if (strstr(bare, "-json-file") != NULL || strcmp(bare, "from-file") == 0) {
         err_set(text, "unknown option %.80s; pass the file as @FILE, and see --help", name);
     } else if (nearest != NULL) {
         err_set(text, "unknown option %.80s; did you mean --%s?", name, nearest);
     } else if (command != NULL) {
         err_set(text, "unknown option %.80s; did you mean the command \"%s\"?", name, command);
+    } else if (phrase.term_count > 0) {
+        err_set(text, "unknown option %.80s; did you mean the command %s?", name, phrase.commands);
     } else {
         err_set(text, "unknown option %.80s; see --help", name);
     }
@@ -241,7 +247,35 @@ static void report_unknown_command(const struct arguments *a, struct err_text *t
     if (strchr(word, ':') != NULL) {
         err_set(text, "unknown command %.80s; to connect to a broker, use -b %.80s", word, word);
     } else {
-        command_explain_unknown(command_table(), COMMAND_IN_SHELL, a->words, a->word_count, text);
+        command_suggestions_explain(command_table(), COMMAND_IN_SHELL, a->words, a->word_count,
+                                    text);
+    }
+}
+
+/* Kafka's scripts have their verb in an option, as in `kafka-topics.sh --list`. Sets `text` if one
+ * of the options makes a phrase of the words, or a longer one. */
+static void suggest_by_option(const struct arguments *a, int argc, char **argv,
+                              struct err_text *text)
+{
+    const struct grammar *g = command_table();
+    const char *words[COMMANDS_MAX_WORDS + 1];
+    struct phrase_match best = command_phrases_match(g, COMMAND_IN_SHELL, a->words, a->word_count);
+    memcpy(words + 1, a->words, sizeof a->words);
+    for (int i = 1; i < argc; i++) {
+        words[0] = argv[i];
+        if (!starts_with(argv[i], "--")) {
+            continue;
+        }
+        struct phrase_match match =
+            command_phrases_match(g, COMMAND_IN_SHELL, words, a->word_count + 1);
+        bool uses_words =
+            match.term_count > command_phrases_match(g, COMMAND_IN_SHELL, words, 1).term_count;
+        best = uses_words && match.term_count > best.term_count ? match : best;
+    }
+    if (best.term_count > 0) {
+        bool has_verb = a->word_count > 1 && command_noun_named(g, a->words[0]) != NULL;
+        err_set(text, "unknown command %.60s%s%.60s; did you mean %s?", a->words[0],
+                has_verb ? " " : "", has_verb ? a->words[1] : "", best.commands);
     }
 }
 
@@ -381,6 +415,7 @@ enum err options_parse(int argc, char **argv, struct arena *arena, struct option
     }
     if (!resolve_command(&a, &call)) {
         report_unknown_command(&a, e == ERR_NONE ? text : NULL);
+        suggest_by_option(&a, argc, argv, text);
         return ERR_INVALID;
     }
     out->command = call.command;

@@ -248,6 +248,17 @@ bool command_parse_broker(const char *word, int32_t *out, struct err_text *text)
     return expected == NULL || ERR_FAIL(text, false, "%.300s: expected %s", word, expected);
 }
 
+/* Returns true if `word` is nearer to `other` without a prefix that negates it, as "unpause" is to
+ * "pause". */
+static bool is_negation_of(const char *word, const char *other)
+{
+    static const char *const prefixes[] = {"un", "de", "dis", "no-", "non-"};
+    return ARRAY_ANY(prefix, prefixes, ARRAY_LENGTH(prefixes),
+                     starts_with(word, *prefix) &&
+                         setting_name_distance(word + strlen(*prefix), other) + 1 <
+                             setting_name_distance(word, other));
+}
+
 int command_typo_count(const char *typed, const char *name)
 {
     enum { MIN_ABBREVIATION = 3 };
@@ -256,196 +267,7 @@ int command_typo_count(const char *typed, const char *name)
     if (distance > 1 && size >= MIN_ABBREVIATION && strncmp(name, typed, size) == 0) {
         return 1;
     }
-    return distance <= (size + 1) / 3 ? (int)distance : -1;
-}
-
-/* Like command_typo_count() for a name of one or two words. The second word, or the first, may be
- * missing from `typed`, and they may be swapped, as in "list topics". */
-static int count_mistakes(const char *const typed[2], const char *name)
-{
-    enum { MISSING_WORD = 3 };
-    char *first = TEXT_FORMAT("%.*s", (int)strcspn(name, " "), name);
-    const char *second = name + strlen(first);
-    if (*second++ == '\0') {
-        int count = command_typo_count(typed[0], first);
-        return count < 0 ? -1 : count + 1; /* A match of two words is more convincing. */
-    }
-    for (int i = 0; i < 2; i++) {
-        int noun = command_typo_count(typed[i], first);
-        int verb = command_typo_count(typed[1 - i], second);
-        if (noun >= 0 && verb >= 0) {
-            return noun + verb;
-        }
-    }
-    return strcmp(typed[0], second) == 0 ? MISSING_WORD : -1;
-}
-
-#define WORD_SEPARATORS " -,;.:"
-
-static bool has_word(const char *text, const char *word, size_t word_size)
-{
-    for (; *text != '\0'; text += strspn(text, WORD_SEPARATORS)) {
-        size_t size = strcspn(text, WORD_SEPARATORS);
-        if (size == word_size && strncmp(text, word, size) == 0) {
-            return true;
-        }
-        text += size;
-    }
-    return false;
-}
-
-static int count_shared_words(const char *name, const char *typed)
-{
-    int count = 0;
-    for (size_t size = 0; *name != '\0'; name += size + (name[size] != '\0')) {
-        size = strcspn(name, WORD_SEPARATORS);
-        count += size > 0 && has_word(typed, name, size);
-    }
-    return count;
-}
-
-const char *command_find_by_keywords(const struct grammar *g, enum command_where where,
-                                     const char *typed)
-{
-    const char *best = NULL;
-    int most = 0;
-    for (const struct command *c = g->commands; c->name != NULL; c++) {
-        const char *space = strchr(c->name, ' ');
-        int count = count_shared_words(c->name, typed);
-        if (count > most && space != NULL && count_shared_words(space + 1, typed) > 0 &&
-            command_is_available(c, where)) {
-            best = c->name;
-            most = count;
-        }
-    }
-    return best;
-}
-
-struct suggestion {
-    const char *name;
-    int mistakes;
-};
-
-static void consider(struct suggestion *best, const char *name, int mistakes)
-{
-    if (mistakes >= 0 && mistakes < best->mistakes) {
-        *best = (struct suggestion){name, mistakes};
-    }
-}
-
-/* Returns the name of the command or noun nearest to `typed`, or NULL. If `noun` is not NULL, only
- * names that start with it are considered. */
-static const char *find_nearest(const struct grammar *g, enum command_where where,
-                                const char *const typed[2], const char *noun)
-{
-    struct suggestion best = {NULL, INT_MAX};
-    for (const struct command *c = g->commands; c->name != NULL; c++) {
-        if (command_is_available(c, where) && command_form_option(c) == NULL &&
-            (noun == NULL || command_verb(c, noun) != NULL)) {
-            consider(&best, c->name, count_mistakes(typed, c->name));
-        }
-    }
-    if (best.name == NULL && noun == NULL) {
-        char *keywords = TEXT_FORMAT("%s %s", typed[0], typed[1]);
-        best.name = command_find_by_keywords(g, where, keywords);
-    }
-    if (best.name != NULL || noun != NULL) {
-        return best.name;
-    }
-    for (const struct command_alias *a = g->aliases; a->name != NULL; a++) {
-        const struct command *c = command_named(g, a->command);
-        if (c != NULL && command_is_available(c, where)) {
-            consider(&best, c->name, count_mistakes(typed, a->name));
-        }
-    }
-    for (const struct command_noun *n = g->nouns; n->name != NULL; n++) {
-        consider(&best, n->name, best.name == NULL ? command_typo_count(typed[0], n->name) : -1);
-    }
-    return best.name;
-}
-
-static bool has_every_word(const char *text, const char *typed)
-{
-    bool has_all = *typed != '\0';
-    for (; has_all && *typed != '\0'; typed += strspn(typed, WORD_SEPARATORS)) {
-        size_t size = strcspn(typed, WORD_SEPARATORS);
-        has_all = has_word(text, typed, size);
-        typed += size;
-    }
-    return has_all;
-}
-
-/* Appends the commands of `noun`, which may be NULL, that have every word of `verb`, and returns
- * false if there are none or too many. A real word is better evidence than a similar spelling:
- * "partition list-damage" means `list --damage` and not `skip-damage`. */
-static bool append_by_words(const struct grammar *g, enum command_where where, const char *noun,
-                            const char *verb, bool searches_help, char out[TEXT_MAX])
-{
-    enum { SUGGESTIONS_MAX = 3 };
-    char names[TEXT_MAX] = "";
-    int count = 0;
-    bool has_base = false;
-    for (const struct command *c = g->commands; c->name != NULL; c++) {
-        bool is_form = command_form_option(c) != NULL;
-        size_t noun_size = strcspn(c->name, " ");
-        bool has_verb = c->name[noun_size] == ' ' && c->name[noun_size + 1] != '-';
-        bool is_in_scope = noun != NULL ? strlen(noun) == noun_size && starts_with(c->name, noun)
-                                        : !searches_help || !has_verb;
-        char text[TEXT_MAX];
-        text_format(text, "%s %s", c->name + (has_verb ? noun_size : 0),
-                    searches_help ? c->help : "");
-        bool matches = is_in_scope && command_is_available(c, where) && has_every_word(text, verb);
-        if (matches && !(is_form && has_base)) {
-            text_add(names, "%s\"%s\"", count++ > 0 ? " or " : "", c->name);
-        }
-        has_base = is_form ? has_base : matches;
-    }
-    if (count == 0 || count > SUGGESTIONS_MAX) {
-        return false;
-    }
-    text_add(out, "; did you mean %s?", names);
-    return true;
-}
-
-static bool append_suggestions(const struct grammar *g, enum command_where where,
-                               const char *const typed[2], const char *noun, char out[TEXT_MAX])
-{
-    const char *verb = typed[noun != NULL];
-    if (append_by_words(g, where, noun, verb, false, out) ||
-        append_by_words(g, where, noun, verb, true, out)) {
-        return true;
-    }
-    const char *nearest = find_nearest(g, where, typed, noun);
-    if (nearest != NULL) {
-        text_add(out, "; did you mean \"%s\"?", nearest);
-    }
-    return nearest != NULL;
-}
-
-bool command_explain_unknown(const struct grammar *g, enum command_where where,
-                             const char *const words[], int count, struct err_text *text)
-{
-    const char *const typed[2] = {words[0], count > 1 ? words[1] : ""};
-    const char *noun = command_noun_named(g, words[0]) == NULL ? NULL : words[0];
-    char message[TEXT_MAX] = "";
-    if (noun != NULL && count == 1) {
-        text_add(message, "%s needs a verb", noun);
-    } else {
-        text_add(message, "unknown command %.60s%s%.60s", words[0], noun == NULL ? "" : " ",
-                 noun == NULL ? "" : typed[1]);
-    }
-    bool has_suggestion = append_suggestions(g, where, typed, noun, message);
-    if (!has_suggestion && noun == NULL) {
-        text_add(message, where == COMMAND_IN_SHELL ? "; see --help" : "; press ? for a list");
-    } else if (!has_suggestion) {
-        const char *separator = "; choose ";
-        for (const struct command *c = g->commands; c->name != NULL; c++) {
-            if (command_verb(c, noun) != NULL && command_is_available(c, where)) {
-                text_add(message, "%s%s", separator, command_verb(c, noun));
-                separator = ", ";
-            }
-        }
-    }
-    err_set(text, "%s", TEXT_SAFE(message));
-    return has_suggestion;
+    bool is_near = distance <= (size + 1) / 3;
+    return is_near && !is_negation_of(typed, name) && !is_negation_of(name, typed) ? (int)distance
+                                                                                   : -1;
 }

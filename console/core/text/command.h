@@ -172,14 +172,6 @@ void command_append_aliases(const struct grammar *g, const struct command *c, ch
 bool command_check_count(const struct command *c, int count, struct err_text *text);
 /* Parses a BROKER argument. Returns false and sets `text` if it is not a broker id. */
 bool command_parse_broker(const char *word, int32_t *out, struct err_text *text);
-/* Explains why `words` (at least one) is not a command, and suggests the nearest ones. Returns
- * false if none is near. */
-bool command_explain_unknown(const struct grammar *g, enum command_where where,
-                             const char *const words[], int count, struct err_text *text);
-/* Returns the name of the command that shares the most words with `typed`, which spaces or hyphens
- * separate. Returns NULL if no command's verb has one of the words. */
-const char *command_find_by_keywords(const struct grammar *g, enum command_where where,
-                                     const char *typed);
 /* Returns the number of typing mistakes that turn `name` into `typed`, or -1 if they differ too
- * much. An abbreviation counts as one mistake. */
+ * much. An abbreviation counts as one mistake, and a negation such as "unpause" is no mistake. */
 int command_typo_count(const char *typed, const char *name);

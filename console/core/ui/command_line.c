@@ -1,6 +1,7 @@
 /* Runs a line typed at the `:` prompt: a command of the command table, or the name of a view. */
 #include "console/core/ui/ui_internal.h"
 
+#include "console/core/text/command_suggestions.h"
 #include "console/core/ui/commands.h"
 #include "console/core/views/command_target.h"
 
@@ -174,7 +175,7 @@ static bool open_or_explain(struct ui *ui, const struct command_words *w, struct
         command_check_count(call.command, 1, why) && open_view(ui, &call, &missing)) {
         return true;
     }
-    if (!command_explain_unknown(ui->grammar, COMMAND_AT_PROMPT, w->words, w->count, why) &&
+    if (!command_suggestions_explain(ui->grammar, COMMAND_AT_PROMPT, w->words, w->count, why) &&
         missing.text[0] != '\0') {
         *why = missing;
     }
