@@ -151,7 +151,7 @@ def test_the_tour_of_the_readme(options):
 @pytest.mark.needs('tmux')
 def test_staged_problems_appear_and_end():
     terminal = Terminal('conf/demo.sh', 160, 50)
-    terminal.expect(r'\b\d+ idle groups', 180)
+    terminal.expect(r'\b[3-9]\d groups', 180)
     assert 'not staged' in run_demo('end', 'hot-key', code=1)
     run_demo('stage', 'fire', code=2)
     for problem, pattern in (('stuck-group', 'billing.*(stuck|stalled)'), ('hot-key', r'fulfilment.*orders-\d'),
@@ -180,7 +180,7 @@ def test_the_first_frame_has_rates_and_none_of_the_setup():
     terminal = Terminal('conf/demo.sh', 160, 45)
     first = terminal.expect('q quit', 180).string
     assert re.search(r'storefront +[0-9]+/s .* page-views .* recommendations +[0-9,]+ +~[0-9]+s', first), first
-    assert re.search(r'Records/s +[0-9]+ ', first) and '27 idle groups' in first, first
+    assert re.search(r'Records/s +[0-9]+ ', first) and re.search(r'\b[3-9]\d groups', first), first
     assert not re.search('User:|rebalance|created|—', first), first
     terminal.quit()
 

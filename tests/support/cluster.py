@@ -109,8 +109,13 @@ def view_command(view):
 
 
 def parse_listing(output):
-    """Returns what a listing could read, without the element that stands for the unknown rows of an empty, incomplete one."""
+    """Returns what a listing could read, without the element that stands for the unknown rows of an empty, incomplete one.
+
+    Returns None if the named object is missing.
+    """
     document = json.loads(output or 'null')
+    if isinstance(document, dict) and document.keys() == {'error', 'message'}:
+        return None
     if not isinstance(document, list):
         return document
     return [row for row in document if any(row[key] is not None for key in row.keys() - {'incomplete', 'not_checked'})]

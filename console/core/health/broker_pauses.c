@@ -2,9 +2,10 @@
 
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/planned_outages.h"
 
 enum {
-    /* An outage counts at least this much: one restart is no warning, but two quick ones are. */
+    /* An unplanned outage counts at least this much: one is no warning, but two quick ones are. */
     OUTAGE_WEIGHT_MS = PAUSE_LIMIT_MS / 2,
     /* Its length counts only if clients were still sent to the broker, unlike after a clean stop,
        or if another outage has ended within this time before it. */
@@ -39,17 +40,32 @@ struct broker_pauses *broker_pauses_set(struct model *draft, struct model_broker
 struct broker_pause *broker_pauses_add(struct broker_pauses *p, int64_t ended_ms, int64_t length_ms)
 {
     struct broker_pause *pause = &p->items[p->count++ % PAUSE_MAX_COUNT];
-    *pause =
-        (struct broker_pause){ended_ms, (int32_t)MIN(length_ms, PAUSE_WINDOW_MS), false, false};
+    *pause = (struct broker_pause){ended_ms, .length_ms = (int32_t)MIN(length_ms, PAUSE_WINDOW_MS)};
     return pause;
+}
+
+int64_t broker_pauses_sum_since(const struct model_broker *b, int64_t since_ms)
+{
+    const struct broker_pauses *p = broker_pauses_of(b);
+    return ARRAY_SUM(
+        int64_t, pause, p->items, MIN(p->count, PAUSE_MAX_COUNT),
+        !pause->is_outage && pause->ended_ms - pause->length_ms > since_ms ? pause->length_ms : 0);
+}
+
+static int count_crashes(const struct broker_pauses *p, int64_t until_ms)
+{
+    return ARRAY_SUM(int, pause, p->items, MIN(p->count, PAUSE_MAX_COUNT),
+                     pause->is_outage && !pause->was_planned && pause->ended_ms <= until_ms &&
+                         until_ms - pause->ended_ms < REPEATED_OUTAGE_MS);
 }
 
 static int64_t weigh_outage(const struct broker_pauses *p, const struct broker_pause *outage,
                             int64_t length_ms)
 {
-    bool is_repeated = ARRAY_ANY(other, p->items, MIN(p->count, PAUSE_MAX_COUNT),
-                                 other->is_outage && other->ended_ms < outage->ended_ms &&
-                                     outage->ended_ms - other->ended_ms < REPEATED_OUTAGE_MS);
+    if (outage->was_planned) {
+        return 0;
+    }
+    bool is_repeated = count_crashes(p, outage->ended_ms) > 1;
     return MAX(is_repeated || outage->was_abrupt ? length_ms : 0, OUTAGE_WEIGHT_MS);
 }
 
@@ -78,9 +94,11 @@ static struct summary summarize(const struct model *m, const struct model_broker
 void broker_pauses_update(struct model *draft, struct model_broker *b)
 {
     struct broker_pauses *p = broker_pauses_set(draft, b);
+    enum broker_step step = broker_status_of(b)->restart_step;
+    p->is_planned |= step == BROKER_STEP_STOPPING || planned_outage_find(draft, b->id) != NULL;
     if (!model_broker_responds(draft, b->id)) {
         p->down_since_ms = p->down_since_ms == 0 ? draft->taken_ms : p->down_since_ms;
-        p->is_abrupt = p->is_abrupt || b->alive;
+        p->is_abrupt = p->is_abrupt || (b->alive && step != BROKER_STEP_STARTING);
     } else if (p->down_since_ms != 0) {
         /* A long pause looks like an outage while it lasts, and must not count twice. */
         int64_t began_ms = MAX(p->down_since_ms, summarize(draft, b).last_ended_ms);
@@ -88,9 +106,12 @@ void broker_pauses_update(struct model *draft, struct model_broker *b)
             broker_pauses_add(p, draft->taken_ms, draft->taken_ms - began_ms);
         outage->is_outage = true;
         outage->was_abrupt = p->is_abrupt;
+        outage->was_planned = p->is_planned;
         p->down_since_ms = 0;
         p->is_abrupt = false;
     }
+    p->is_planned &= p->down_since_ms != 0 || step == BROKER_STEP_STOPPING;
+    broker_status_set(draft, b)->crash_count = count_crashes(p, draft->taken_ms);
     struct summary sum = summarize(draft, b);
     bool is_frequent = sum.is_recent && sum.weighted_ms >= PAUSE_LIMIT_MS;
     bool explains_isr = b->out_of_sync > b->leaderless && sum.longest_ms >= ISR_PAUSE_MS;

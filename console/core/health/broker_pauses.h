@@ -21,7 +21,10 @@ struct broker_pauses *broker_pauses_set(struct model *draft, struct model_broker
 /* Adds a pause. Returns its entry, which later calls may overwrite. */
 struct broker_pause *broker_pauses_add(struct broker_pauses *p, int64_t ended_ms,
                                        int64_t length_ms);
-/* Notes an outage, and sets paused_ms of the broker's status. Call this once in each poll. */
+/* Returns the total length of the pauses that began after `since_ms`, without outages. */
+int64_t broker_pauses_sum_since(const struct model_broker *b, int64_t since_ms);
+/* Notes an outage, and sets paused_ms and crash_count of the broker's status. Call this once in
+ * each poll. */
 void broker_pauses_update(struct model *draft, struct model_broker *b);
 
 /* Returns true until the broker has been seen to run for PAUSE_QUIET_MS, or a whole window is

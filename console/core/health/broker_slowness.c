@@ -1,6 +1,8 @@
 #include "console/core/health/broker_slowness.h"
 
+#include "console/core/health/blocked_writes.h"
 #include "console/core/health/broker_pauses.h"
+#include "console/core/health/broker_restart.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/snapshot/throughput.h"
@@ -210,6 +212,7 @@ void broker_status_update(struct model *draft, const struct model *previous)
     measure_followers(draft, previous);
     FOR_EACH_MUTABLE(b, draft->brokers, draft->broker_count) {
         expire(draft, b);
+        broker_restart_update(draft, b);
         broker_pauses_update(draft, b);
         if (broker_status_of(b)->read_ms == 0) {
             struct model_throughput sum = model_broker_throughput(draft, b->id);
@@ -217,6 +220,7 @@ void broker_status_update(struct model *draft, const struct model *previous)
                 value_is_complete(sum.bytes_in) && b->alive ? sum.bytes_in.number : MODEL_UNKNOWN;
         }
     }
+    blocked_writes_update(draft);
 }
 
 /* A firewall may reject only the console, so a node must confirm the refusal if any node probes. */
@@ -249,6 +253,9 @@ bool broker_needs_samples(const struct model *m, const struct model_broker *b)
     if (!model_broker_responds(m, b->id)) {
         return b->alive && s->waiting_ms > 0 &&
                model_now_ms(m) - b->unresponsive_since_ms < CONNECT_GRACE_MS;
+    }
+    if (blocked_writes_need_samples(m, b)) {
+        return true;
     }
     for (int i = 0; i < SLOWNESS_KINDS; i++) {
         if (broker_is_slow(b, (enum broker_slowness)i)) {

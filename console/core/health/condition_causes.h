@@ -42,6 +42,7 @@ struct model_cause {
     } subject;
     const char *diagnosis;       /* The group_diagnosis_name() of the affected groups, or NULL. */
     bool is_reported;            /* A node reports it, and no view lists its objects. */
+    bool is_restart_step;        /* It is one of the lines from a broker's stop to its return. */
     struct advice_action action; /* Final once model_causes() has checked its preconditions. */
     /* 0, unless this is a harm of the cause that stands this many entries before it. */
     int cause_distance;

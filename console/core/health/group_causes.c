@@ -175,13 +175,6 @@ char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX])
     return out;
 }
 
-void model_describe_idle_groups(const struct model *m, struct model_cause *out)
-{
-    int count = ARRAY_SUM(int, g, m->groups, m->group_count, group_is_idle(g));
-    text_add(out->what, "%s idle group%s", TEXT_COUNT(count), text_plural(count));
-    out->diagnosis = group_diagnosis_name(GROUP_CAUSE_IDLE);
-}
-
 const struct model_offset *model_blocked_offset(const struct model *m,
                                                 const struct model_partition *p)
 {

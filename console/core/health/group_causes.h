@@ -22,7 +22,6 @@ bool group_is_idle(const struct model_group *g);
 /* Counts the groups that have a symptom and are not muted, as in "applications: 1 losing records, 2
  * stuck". Returns `out`, which is "" if there are none, or the cluster is unreachable. */
 char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX]);
-void model_describe_idle_groups(const struct model *m, struct model_cause *out);
 /* Describes the most urgent groups that have `r`, one of the first two conditions, and counts the
  * others in one more cause. Returns the number of causes. */
 int model_group_causes(const struct model *m, const struct model_reason *r,

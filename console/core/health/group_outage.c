@@ -1,5 +1,6 @@
 #include "console/core/health/group_outage.h"
 
+#include "console/core/health/blocked_writes.h"
 #include "console/core/snapshot/freshness.h"
 
 static bool is_readable(const struct model *m, const struct model_partition *p)
@@ -15,7 +16,8 @@ static bool is_writable(const struct model *m, const struct model_partition *p)
             return false;
         }
     }
-    return is_readable(m, p) && model_partition_fault(p) < MODEL_UNDER_MIN_ISR;
+    return is_readable(m, p) && model_partition_fault(p) < MODEL_UNDER_MIN_ISR &&
+           blocked_writes_find_broker(m, p) == NULL;
 }
 
 static bool can_commit(const struct model *m, const struct model_group *g)
@@ -56,7 +58,8 @@ const struct model_partition *group_find_blocking_partition(const struct model *
 void group_flag_outages(struct model *draft)
 {
     bool has_failure = ARRAY_ANY(b, draft->brokers, draft->broker_count,
-                                 b->out_of_sync > 0 || !model_broker_responds(draft, b->id));
+                                 b->out_of_sync > 0 || !model_broker_responds(draft, b->id) ||
+                                     broker_status_of(b)->unwritable > 0);
     FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
         g->in_outage = has_failure && g->member_count > 0 &&
                        (!can_commit(draft, g) || group_find_unreadable(draft, g) >= 0);

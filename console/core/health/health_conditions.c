@@ -48,7 +48,8 @@ DEFINE_TEST(is_unresponsive, model_broker, b, b->alive && b->unresponsive_since_
 DEFINE_TEST(has_full_disk, model_broker, b, broker_full_dir(b) != NULL);
 DEFINE_TEST(is_slow, model_broker, b, broker_is_slow(b, SLOW_RESPONSES));
 DEFINE_TEST(has_slow_disk, model_broker, b,
-            broker_is_slow(b, SLOW_DISK) || (b->alive && broker_status_of(b)->hung_dir != NULL));
+            broker_is_slow(b, SLOW_DISK) || broker_hung_dir(b) != NULL);
+DEFINE_TEST(blocks_writes, model_broker, b, broker_status_of(b)->unwritable > 0);
 DEFINE_TEST(is_slow_follower, model_broker, b, broker_is_slow(b, SLOW_FOLLOWER));
 DEFINE_TEST(is_idle, model_broker, b, b->idle);
 DEFINE_TEST(has_failed, model_dir, d, d->error != NULL);
@@ -328,6 +329,14 @@ static const struct health_condition table[] = {
                 "missing replicas with `barnabas partition list` and bring their brokers back. "
                 "`barnabas topic alter TOPIC min.insync.replicas=1` restores writes at "
                 "the price of keeping only one copy."}},
+    [MODEL_REASON_WRITES_BLOCKED] = {
+        .key = "writes_blocked", .severity = MODEL_HEALTH_CRITICAL,
+        .what = "brokers unwritable",
+        .cause = "partitions stay on a full or hung disk, so their writes fail",
+        .advice = "free space, or check the disk",
+        .view = "log-dirs", .unfiltered = true,
+        .of_broker = blocks_writes, .is_symptom = true,
+        .no_alert = "BarnabasLeaderCannotWrite fires."},
     [MODEL_REASON_NO_QUORUM] = {
         .key = "no_quorum", .severity = MODEL_HEALTH_CRITICAL,
         .what = "no quorum leader",
@@ -1274,7 +1283,8 @@ static const struct health_condition table[] = {
         .cause = "they have no members, and do not commit",
         .advice = "see: barnabas group list",
         .view = "groups", .name = "idle",
-        .of_group = group_is_idle, .describe = model_describe_idle_groups,
+        /* Nearly every cluster has some, so they get no line. */
+        .of_group = group_is_idle, .is_symptom = true,
         .no_alert = "It needs no action."},
     [MODEL_REASON_UNREAD] = {
         .key = "not_checked", .severity = MODEL_HEALTH_UNKNOWN,

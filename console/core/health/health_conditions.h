@@ -56,7 +56,7 @@ struct health_condition {
 
     /* model_causes() reports the condition with `what`, `cause` and `advice`, unless one of the
      * following is set. */
-    /* The condition is reported under the broker fault or the lost quorum that explains it. */
+    /* The condition has no line. A broker fault or a lost quorum that explains it reports it. */
     bool is_symptom;
     /* Writes `what` and `symptoms` of the one cause, whose other fields are already set. */
     void (*describe)(const struct model *m, struct model_cause *out);

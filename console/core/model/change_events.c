@@ -60,14 +60,21 @@ static const char *broker_state(const struct model_broker *b)
     return b == NULL ? "absent" : broker_state_label(b);
 }
 
+static bool is_in_outage(const struct model_broker *b)
+{
+    return !b->alive || broker_status_of(b)->restart_step != BROKER_STEP_NONE;
+}
+
 static void compare_brokers(struct comparison *c)
 {
     FOR_EACH(b, c->after->brokers, c->after->broker_count) {
         const struct model_broker *previous = model_find_broker(c->before, b->id);
-        bool is_reported = c->has_history && (previous == NULL || !previous->alive || !b->alive);
+        bool is_reported =
+            c->has_history && (previous == NULL || is_in_outage(previous) || is_in_outage(b));
         if (!is_reported && strcmp(broker_state(previous), broker_state(b)) != 0) {
-            events_add(c,
-                       strcmp(broker_state(b), "up") == 0 ? MODEL_HEALTH_OK : MODEL_HEALTH_WARNING,
+            bool is_good = str_equal(broker_state(b), "up") ||
+                           broker_status_of(b)->restart_step >= BROKER_STEP_STARTING;
+            events_add(c, is_good ? MODEL_HEALTH_OK : MODEL_HEALTH_WARNING,
                        TEXT_FORMAT("broker %d", (int)b->id), "%s -> %s", broker_state(previous),
                        broker_state(b));
         }
@@ -279,6 +286,23 @@ static void summarize_unlisted(struct comparison *c)
     }
 }
 
+/* Every rebalance passes through several states, so those are no events. A coordinator with a
+ * history reports the rebalance itself, with the member that caused it. */
+static void compare_members(struct comparison *c, const char *name,
+                            const struct model_group *previous, const struct model_group *g)
+{
+    int from = previous->member_count;
+    int to = g->member_count;
+    if (previous->members_state != MODEL_READ || g->members_state != MODEL_READ || from == to) {
+        return;
+    }
+    if (to == 0) {
+        events_add(c, MODEL_HEALTH_OK, name, "has no members any more (it had %d)", from);
+    } else if (!c->has_history) {
+        events_add(c, MODEL_HEALTH_OK, name, "members %d -> %d", from, to);
+    }
+}
+
 static void compare_groups(struct comparison *c)
 {
     char name[320];
@@ -291,14 +315,7 @@ static void compare_groups(struct comparison *c)
             }
             continue;
         }
-        if (previous->state != NULL && g->state != NULL && strcmp(previous->state, g->state) != 0) {
-            events_add(c, MODEL_HEALTH_OK, name, "%s -> %s", previous->state, g->state);
-        }
-        if (previous->members_state == MODEL_READ && g->members_state == MODEL_READ &&
-            previous->member_count != g->member_count) {
-            events_add(c, MODEL_HEALTH_OK, name, "members %d -> %d", previous->member_count,
-                       g->member_count);
-        }
+        compare_members(c, name, previous, g);
         enum group_cause cause = group_diagnosis_of(g)->cause;
         if (group_diagnosis_of(previous)->cause != cause && cause != GROUP_CAUSE_MAY_BE_STUCK &&
             model_reason_of_group(MODEL_REASON_GROUP_BEHIND, g)) {

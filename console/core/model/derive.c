@@ -189,15 +189,54 @@ static bool is_peer_up(const struct model *m, const struct model_link *link)
            (has_responded || is_node_running(m, link->to));
 }
 
+static const struct node_return *find_return(const struct node_return *all, int count, int32_t node)
+{
+    return ARRAY_FIND(r, all, count, r->node == node);
+}
+
+/* Keeps an entry for as long as a link to its node does not work. */
+static void note_node_returns(struct model *draft)
+{
+    struct node_return *kept = NULL;
+    int count = 0;
+    FOR_EACH_LINK_PROBLEM(link, draft) {
+        if (count == LINKS_MAX_RETURNS || find_return(kept, count, link->to) != NULL) {
+            continue;
+        }
+        const struct node_return *old =
+            find_return(draft->node_returns, draft->node_return_count, link->to);
+        bool is_running = is_node_running(draft, link->to);
+        if (old != NULL || !is_running) {
+            *ARENA_PUSH(&draft->arena, kept, count) =
+                (struct node_return){link->to, !is_running         ? 0
+                                               : old->seen_ms != 0 ? old->seen_ms
+                                                                   : draft->taken_ms};
+        }
+    }
+    draft->node_returns = kept;
+    draft->node_return_count = count;
+}
+
+/* Returns when the node started, or when the console saw it return, or 0. */
+static int64_t find_start_ms(const struct model *m, int32_t node)
+{
+    const struct link_report *report = links_find_report(m, node);
+    const struct node_return *seen = find_return(m->node_returns, m->node_return_count, node);
+    return report != NULL && report->started_ms != 0 ? report->started_ms
+           : seen != NULL                            ? seen->seen_ms
+                                                     : 0;
+}
+
 static void derive_links(struct model *draft)
 {
     int64_t digest = 0;
+    note_node_returns(draft);
     FOR_EACH_LINK_PROBLEM(link, draft) {
-        const struct link_report *peer = links_find_report(draft, link->to);
         const int32_t key[] = {link->from, link->to, link->is_controller};
         link->is_peer_down = !is_peer_up(draft, link);
+        int64_t start_ms = find_start_ms(draft, link->to);
         link->is_broken = link->state > LINK_OK && !link->is_peer_down &&
-                          (peer == NULL || link->probed_ms - peer->started_ms >= START_GRACE_MS);
+                          (start_ms == 0 || link->probed_ms - start_ms >= START_GRACE_MS);
         digest += link->is_broken ? (int64_t)crc32c(key, sizeof key) + 1 : 0;
     }
     draft->has_same_layout &= digest == draft->broken_links_digest;

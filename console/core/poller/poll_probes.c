@@ -4,19 +4,22 @@
  * a broker nothing, and the connection is idle unless the broker is late with the previous poll. So
  * its round trip measures the broker and not the size of the cluster. A fenced
  * broker is missing from the metadata, so it is asked for its log directories at its last address:
- * a full disk is a common reason for being fenced. Polls can fall into step with a broker's pauses
- * and miss them all, so a broker that does not report its pauses is also probed between polls.
+ * a full or hung disk is a common reason for being fenced. Polls can fall into step with a broker's
+ * pauses and miss them all, so a broker that does not report them is also probed between polls.
  * Each response also has the broker's metadata offset, which shows whether its metadata is old.
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
 
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_links.h"
 #include "common/wire/messages/describe_log_dirs.h"
+#include "common/wire/messages/describe_statistics.h"
+#include "common/wire/statistics.h"
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
 #include "console/core/health/broker_pauses.h"
 #include "console/core/health/broker_slowness.h"
 #include "console/core/poller/poller_internal.h"
+#include "console/core/poller/responses/broker_statistics.h"
 #include "console/core/poller/responses/links.h"
 #include "console/core/snapshot/broker_status.h"
 
@@ -210,6 +213,20 @@ static void on_dirs(void *ctx, const struct client_result *result)
     }
 }
 
+/* A separate metadata directory is not among the log directories, but has a condition. */
+static void on_fenced_statistics(void *ctx, const struct client_result *result)
+{
+    const struct probe *probe = ctx;
+    const struct describe_statistics_response *r = result->response;
+    struct model *draft = probe->poll->draft;
+    struct model_broker *b = model_find_broker(draft, probe->broker);
+    if (b != NULL && b->fenced && result->error == ERR_NONE && r->broker != NULL) {
+        apply_blocked_dirs(draft, b, r);
+        apply_node_conditions(draft, b->id, r, 0, clock_ms());
+        broker_status_set(draft, b)->fenced_read_ms = clock_ms();
+    }
+}
+
 static void set_contact(struct model *draft, struct model_broker *b, enum err error,
                         const char *why)
 {
@@ -256,6 +273,30 @@ static bool has_own_address(const struct model *m, const struct model_broker *b)
                                              strcmp(text_or(other->host, ""), b->host) == 0);
 }
 
+static void request_fenced_state(struct probe *probe)
+{
+    static const struct describe_links_request links = {.includes_working = true, .max_age_ms = -1};
+    static const struct describe_statistics_request statistics = {.sections = STATISTICS_BROKER};
+    struct poll *p = probe->poll;
+    struct client_request r;
+    if (poll_wants_links(p)) {
+        r = client_request_of(WIRE_DESCRIBE_LINKS, &links, p->request_ms, on_fenced_links, probe);
+        admin_client_send(probe->fenced_client, cluster_any(), &r);
+    }
+    if (!poll_part_in_scope(p, MODEL_LOG_DIRS)) {
+        return;
+    }
+    if (!p->scope.standard_apis) {
+        r = client_request_of(WIRE_DESCRIBE_STATISTICS, &statistics, p->request_ms,
+                              on_fenced_statistics, probe);
+        admin_client_send(probe->fenced_client, cluster_any(), &r);
+    }
+    wire_defaults(&wire_describe_log_dirs_request, &probe->dirs);
+    probe->dirs.topics.count = -1; /* A null array requests all entries. */
+    r = client_request_of(WIRE_DESCRIBE_LOG_DIRS, &probe->dirs, p->request_ms, on_dirs, probe);
+    admin_client_send(probe->fenced_client, cluster_any(), &r);
+}
+
 /* The client never learns of other brokers, and is replaced in case the address has changed. */
 static void probe_fenced(struct probe *probe, struct model_broker *b)
 {
@@ -284,19 +325,8 @@ static void probe_fenced(struct probe *probe, struct model_broker *b)
         probe->awaits_fenced = true;
         admin_client_send(probe->fenced_client, cluster_any(), &r);
     }
-    if (is_due && poll_wants_links(p)) {
-        static const struct describe_links_request all = {.includes_working = true,
-                                                          .max_age_ms = -1};
-        struct client_request r =
-            client_request_of(WIRE_DESCRIBE_LINKS, &all, p->request_ms, on_fenced_links, probe);
-        admin_client_send(probe->fenced_client, cluster_any(), &r);
-    }
-    if (is_due && poll_part_in_scope(p, MODEL_LOG_DIRS)) {
-        wire_defaults(&wire_describe_log_dirs_request, &probe->dirs);
-        probe->dirs.topics.count = -1; /* A null array requests all entries. */
-        struct client_request r =
-            client_request_of(WIRE_DESCRIBE_LOG_DIRS, &probe->dirs, p->request_ms, on_dirs, probe);
-        admin_client_send(probe->fenced_client, cluster_any(), &r);
+    if (is_due) {
+        request_fenced_state(probe);
     }
 }
 
@@ -374,6 +404,9 @@ void poll_send_probes(struct poll *p)
     for (int i = 0; !p->on_demand && i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         struct probe *probe = get_probe(p, b->id);
+        if (broker_status_of(b)->contact == CONTACT_REFUSED) {
+            probe->timed_out_ms = 0; /* The broker has stopped, and is not in a pause. */
+        }
         if (probe->sent_ms != 0) {
             probe->kind = PROBE_OF_POLL;
         } else if (b->alive && admin_client_is_connected(p->client, b->id)) {

@@ -3,7 +3,7 @@
 #include "common/wire/features.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 
-enum { OLD_METADATA_MS = 10000, FULL_DIVISOR = 50, FULL_BYTES = 256 << 20 };
+enum { OLD_METADATA_MS = 10000, FULL_DIVISOR = 50, FULL_BYTES = 256 << 20, SAME_PROBE_MS = 5000 };
 
 const struct broker_status *broker_status_of(const struct model_broker *b)
 {
@@ -65,7 +65,9 @@ bool broker_is_fenced_but_running(const struct model_broker *b)
 bool broker_has_old_metadata(const struct model_broker *b)
 {
     int64_t lag_ms = broker_status_of(b)->metadata_lag_ms;
-    return b->alive ? lag_ms >= OLD_METADATA_MS : lag_ms > 0 && broker_is_fenced_but_running(b);
+    return b->alive ? lag_ms >= OLD_METADATA_MS
+                    : lag_ms > 0 && broker_is_fenced_but_running(b) &&
+                          broker_status_of(b)->restart_step == BROKER_STEP_NONE;
 }
 
 const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX])
@@ -96,7 +98,14 @@ const char *broker_full_dir(const struct model_broker *b)
         }
     }
     /* A quota or a lack of inodes fills a directory too, which only the broker knows. */
-    return b->alive || s->read_ms >= b->dirs_read_ms ? s->full_dir : NULL;
+    bool is_current = b->alive || s->read_ms >= b->dirs_read_ms ||
+                      b->dirs_read_ms - s->fenced_read_ms <= SAME_PROBE_MS;
+    return is_current ? s->full_dir : NULL;
+}
+
+const char *broker_hung_dir(const struct model_broker *b)
+{
+    return b->alive || broker_is_fenced_but_running(b) ? broker_status_of(b)->hung_dir : NULL;
 }
 
 char *broker_latency_text(int64_t latency_us, char out[TEXT_MAX])
@@ -128,6 +137,18 @@ const char *model_broker_state(const struct model_broker *b)
 
 const char *broker_state_label(const struct model_broker *b)
 {
+    static const char *const steps[] = {[BROKER_STEP_STOPPING] = "stopping",
+                                        [BROKER_STEP_DOWN] = "down",
+                                        [BROKER_STEP_STARTING] = "starting",
+                                        [BROKER_STEP_NOT_SERVING] = "fenced",
+                                        [BROKER_STEP_CATCHING_UP] = "catching up"};
+    const struct broker_status *s = broker_status_of(b);
+    if (s->restart_step == BROKER_STEP_BACK && s->paused_ms > 0) {
+        return "back";
+    }
+    if (s->restart_step != BROKER_STEP_NONE && s->restart_step != BROKER_STEP_BACK) {
+        return steps[s->restart_step];
+    }
     /* A broker that was fenced for its full disk may still be running. */
     return b->alive || broker_is_fenced_but_running(b) || (b->fenced && broker_full_dir(b) != NULL)
                ? model_broker_state(b)

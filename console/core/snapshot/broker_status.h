@@ -48,12 +48,44 @@ enum broker_contact {
     CONTACT_MISROUTED     /* Its address leads to another node. */
 };
 
+/* Where a broker is between a stop and its return (health/broker_restart.h). Recordings store the
+ * numbers. */
+enum broker_step {
+    BROKER_STEP_NONE,
+    BROKER_STEP_STOPPING,
+    BROKER_STEP_DOWN,
+    BROKER_STEP_STARTING,
+    BROKER_STEP_NOT_SERVING, /* It is starting or stopping, and the console has seen neither begin.
+                              */
+    BROKER_STEP_CATCHING_UP,
+    BROKER_STEP_BACK
+};
+
+/* What health/broker_restart.c remembers of earlier polls. */
+struct restart_watch {
+    bool has_served;  /* At any time. */
+    bool was_leading; /* In the previous poll. */
+    /* These two hold from that observation until the broker serves again. */
+    bool has_refused; /* It has refused a connection while it was fenced. */
+    bool has_stopped;
+    int64_t shutdown_event_id;
+    int64_t started_ms;       /* Of the process that last served. */
+    int64_t absent_quorum_ms; /* The quorum leader's time when the broker stopped serving, or 0. */
+    int64_t disagrees_since_ms;
+    int64_t returned_ms;
+    /* The last check of its replicas' progress. */
+    int64_t checked_ms;
+    int64_t checked_out_of_sync;
+    int64_t checked_lag;
+};
+
 enum { PAUSE_WINDOW_MS = 20000, PAUSE_MAX_COUNT = 100 };
 
 /* The times at which a broker did not run or respond. health/broker_pauses.h keeps them. */
 struct broker_pauses {
     bool is_self_reported;
-    bool is_abrupt; /* During the current outage, the metadata has still listed the broker. */
+    bool is_abrupt;  /* During the current outage, the metadata has still listed the broker. */
+    bool is_planned; /* The current outage is a controlled shutdown, or has a mark. */
     int64_t known_since_ms; /* The start of the broker's pause list or of the probes, or 0. */
     int64_t down_since_ms;  /* When the current outage began, or 0. */
     int64_t count;          /* Since the start. `items` is a ring of the latest. */
@@ -62,6 +94,7 @@ struct broker_pauses {
         int32_t length_ms;
         bool is_outage; /* The broker was down, fenced or unreachable. */
         bool was_abrupt;
+        bool was_planned;
     } items[PAUSE_MAX_COUNT];
 };
 
@@ -77,7 +110,7 @@ struct broker_status {
     int64_t waiting_ms ROW(2, FIELD_QUANTITY); /* The age of the oldest unanswered request, or 0. */
     int64_t read_ms ROW(3, FIELD_TIME);        /* When the broker last sent statistics, or 0. */
     const char *version ROW(4, PUBLIC);        /* NULL if unknown. */
-    bool commits_acks_one;    /* It answers acks=1 after the commit, if the topic allows that. */
+    bool commits_acks_one; /* It answers acks=1 after the commit, if the topic allows that. */
     bool has_only_kafka_apis ROW(43); /* It lacks DescribeStatistics, or --standard-apis is set. */
     /* As Apache Kafka reports it; otherwise 0. */
     int32_t metadata_version ROW(44, FIELD_BOUNDED, .max = INT16_MAX);
@@ -107,6 +140,17 @@ struct broker_status {
     const char *full_dir ROW(12, HASHED("dir")); /* A log directory that rejects writes, or NULL. */
     /* A log directory whose disk does not respond, or NULL. */
     const char *hung_dir ROW(17, HASHED("dir"));
+    /* When a fenced broker last reported those two, or 0. */
+    int64_t fenced_read_ms ROW(53, FIELD_TIME);
+    uint64_t reported_blocked_dirs; /* One bit for each directory that is full or hung. */
+    /* health/blocked_writes.h derives these three. `unwritable` counts partitions. */
+    uint64_t blocked_dirs;
+    int64_t blocked_since_ms;
+    int64_t unwritable ROW(54, FIELD_BOUNDED, .max = INT32_MAX);
+    enum broker_step restart_step ROW(55, FIELD_BOUNDED, .max = BROKER_STEP_BACK);
+    int64_t outage_since_ms ROW(56, FIELD_TIME); /* The start of all steps together, or 0. */
+    int64_t starting_since_ms ROW(57, FIELD_TIME);
+    struct restart_watch *restart_watch; /* May be NULL. */
     struct slowness slowness[SLOWNESS_KINDS] ROW(13);
     /* The log directory behind slowness[SLOW_DISK], or NULL. */
     const char *slow_dir ROW(14, HASHED("dir"));
@@ -129,12 +173,14 @@ struct broker_status {
     int32_t doubted_clocks[BROKER_MAX_CLOCKS] ROW(22);
     int32_t doubted_clock_count ROW(23, FIELD_BOUNDED, .max = BROKER_MAX_CLOCKS);
     bool sees_diverged_metadata ROW(24); /* The broker refuses nodes whose metadata has diverged. */
-    int64_t behind_ms;           /* When one of its in-sync replicas was last seen behind, or 0. */
+    int64_t behind_ms; /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */
     struct broker_counters *counters;
     /* How long the broker has recently been unresponsive, or 0 if that is no reason for a warning.
      */
     int64_t paused_ms ROW(20, FIELD_BOUNDED, .max = PAUSE_WINDOW_MS);
+    /* Its unplanned outages in the last five minutes. */
+    int32_t crash_count ROW(58, FIELD_BOUNDED, .max = PAUSE_MAX_COUNT);
     struct broker_pauses *pauses; /* May be NULL. Read it with broker_pauses_of(). */
     FACTS_ROOM(64);
 };
@@ -188,11 +234,13 @@ const char *broker_absence_text(const struct model_broker *b, char out[TEXT_MAX]
 int64_t broker_response_us(const struct model_broker *b);
 /* Returns the path of a log directory that was full when it was last read, or NULL. */
 const char *broker_full_dir(const struct model_broker *b);
+/* Returns the path of a log directory that a running broker, fenced or not, calls hung, or NULL. */
+const char *broker_hung_dir(const struct model_broker *b);
 
 /* Formats a latency as "0.4 ms", "12 ms" or "2.5 s", or a placeholder if it is unavailable. */
 char *broker_latency_text(int64_t latency_us, char out[TEXT_MAX]);
 
 /* Returns a display name such as "up", "slow", "fenced" or "missing". */
 const char *model_broker_state(const struct model_broker *b);
-/* Like model_broker_state(), with the word that the health panel has for a dead broker: "down". */
+/* Like model_broker_state(), with the words of the health panel, such as "down" and "starting". */
 const char *broker_state_label(const struct model_broker *b);

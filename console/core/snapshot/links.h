@@ -36,6 +36,14 @@ struct link_report {
     int working_count;
 };
 
+/* A node whose links have failed while it was down. Until it serves clients, it cannot tell the
+ * console when it started, so the console notes when it first saw the node running again. */
+struct node_return {
+    int32_t node ROW(1);
+    int64_t seen_ms ROW(2, FIELD_TIME); /* 0 while the node is down. */
+};
+enum { LINKS_MAX_RETURNS = 1024 };
+
 #define FOR_EACH_LINK_PROBLEM(link, m)                                                             \
     FOR_EACH(link##_report, (m)->link_reports, (m)->link_report_count)                             \
         FOR_EACH_MUTABLE(link, link##_report->problems, link##_report->problem_count)

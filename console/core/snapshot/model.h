@@ -81,6 +81,7 @@ enum model_reason_id {
     MODEL_REASON_UNREACHABLE, /* No broker responds, so the cluster snapshot is stale. */
     MODEL_REASON_OFFLINE,     /* Partitions have no leader. */
     MODEL_REASON_UNDER_MIN_ISR,
+    MODEL_REASON_WRITES_BLOCKED, /* Partitions stay on full or hung disks. */
     MODEL_REASON_NO_QUORUM,
     MODEL_REASON_CONFLICT,     /* Followers keep committed records that their leader lacks. */
     MODEL_REASON_UNREPAIRABLE, /* Damaged ranges have no intact copy within reach. */
@@ -155,7 +156,7 @@ enum model_reason_id {
     MODEL_REASON_GROUP_CATCHING_UP,
     MODEL_REASON_GROUP_IDLE,
     MODEL_REASON_UNREAD,
-    MODEL_REASON_COUNT = 96 /* Including the numbers for the conditions of features. */
+    MODEL_REASON_COUNT = 128 /* Including the numbers for the conditions of features. */
 };
 
 struct model_part {
@@ -288,6 +289,7 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     /* It is in the ISR and has recently lagged, and its broker is called slow. */
     bool is_slow ROW(14);
     bool reported;  /* The partition's reporter keeps end_offset up to date. It is not recorded. */
+    uint8_t dir_number; /* 1 for its broker's first log directory, or 0 if unknown. Likewise. */
     int64_t end_offset ROW(10, MODEL_UNKNOWN); /* The log end offset. */
     /* When end_offset was sampled, or 0. See model_sampled_ms(). */
     int64_t sampled_ms ROW(11, FIELD_SAMPLE_TIME);
@@ -742,6 +744,8 @@ struct model {
     struct model_security security ROW(8);
     struct link_report *link_reports ROW(26); /* Sorted by node; see links.h. */
     int link_report_count;
+    struct node_return *node_returns ROW(46, .max = LINKS_MAX_RETURNS); /* See links.h. */
+    int node_return_count;
     bool awaits_links;              /* The poller has yet to ask for them. */
     int64_t broken_links_digest;    /* Identifies the set of broken links; 0 if it is empty. */
     struct health_report *reports ROW(24, .max = HEALTH_MAX_REPORTS);

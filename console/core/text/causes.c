@@ -7,6 +7,7 @@
 #include "common/base/uninitialized.h"
 #include "common/wire/node_conditions.h"
 #include "console/base/advice.h"
+#include "console/core/health/broker_restart.h"
 #include "console/core/health/broker_slowness.h"
 #include "console/core/health/follower_lag.h"
 #include "console/core/health/health_conditions.h"
@@ -28,8 +29,12 @@ enum { CURRENT_DISK_MS = 10000 };
 /* Broker faults, the most basic first. */
 enum fault {
     DOWN_AND_FULL,
+    FENCED_AND_HUNG,
     DOWN,
     SILENT,
+    STOPPING,
+    STARTING,
+    NOT_SERVING,
     FENCED,
     MISROUTED,
     INACCESSIBLE,
@@ -42,7 +47,9 @@ enum fault {
     DISK_SLOW,
     DISK_LOW,
     LAGGING,
+    CATCHING_UP,
     LEADERLESS,
+    BACK,
     SLOW_IN_ISR,
     EVACUATED, /* This fault and those below are only notices. */
     EMPTY,
@@ -57,10 +64,20 @@ static const struct {
 } faults[NO_FAULT] = {
     [DOWN_AND_FULL] = {MODEL_REASON_DISK_FULL, "is down", "are down with full disks",
                        "free space on the disk, then start the broker if it has stopped"},
+    [FENCED_AND_HUNG] = {MODEL_REASON_SLOW_DISK, "is fenced; its disk is hung",
+                         "are fenced; their disks are hung",
+                         "check the disk and the kernel log; the broker returns when it responds"},
     [DOWN] = {MODEL_REASON_FENCED, "is down", "are down", "start the broker, or check its log"},
     [SILENT] = {MODEL_REASON_FENCED, "is fenced and not responding",
                 "are fenced and not responding",
                 "check the host, the network and the broker's log"},
+    [STOPPING] = {MODEL_REASON_OUT_OF_SYNC, "is stopping", "are stopping",
+                  "wait for the controlled shutdown, and stop no other broker"},
+    [STARTING] = {MODEL_REASON_FENCED, "is starting", "are starting",
+                  "wait while the logs are opened; the broker's log shows the progress"},
+    [NOT_SERVING] = {MODEL_REASON_FENCED, "is starting or stopping", "are starting or stopping",
+                     "the process reaches the controller, but serves no clients; the broker's log "
+                     "shows the progress"},
     [FENCED] =
         {MODEL_REASON_FENCED, "is running, but fenced", "are running, but fenced",
          "check the logs of the broker and the active controller, and the path between them"},
@@ -90,6 +107,11 @@ static const struct {
                   "free space, lower retention or move replicas"},
     [LAGGING] = {MODEL_REASON_OUT_OF_SYNC, "has lagging replicas", "have lagging replicas",
                  "check the broker's disk and network, and any replication throttle"},
+    [CATCHING_UP] = {MODEL_REASON_OUT_OF_SYNC, "is catching up", "are catching up",
+                     "wait until the replicas are in sync, and stop no other broker"},
+    [BACK] =
+        {MODEL_REASON_SLOW_BROKER, "is back", "are back",
+         "check the broker's log for the cause of the stop; this warning ends in a few seconds"},
     [LEADERLESS] = {MODEL_REASON_OUT_OF_SYNC, "waits for a leader", "wait for a leader",
                     "the replicas catch up once their partitions are online"},
     [SLOW_IN_ISR] = {MODEL_REASON_SLOW_FOLLOWER, "is a slow follower", "are slow followers",
@@ -121,33 +143,71 @@ static enum fault fault_of_contact(enum broker_contact contact)
                                           : UNRESPONSIVE;
 }
 
+/* For a broker that is fenced, missing or unresponsive. */
+static enum fault fault_of_absent(const struct model_broker *b)
+{
+    const struct broker_status *s = broker_status_of(b);
+    if (!b->alive && broker_full_dir(b) != NULL) {
+        return DOWN_AND_FULL;
+    }
+    if (!b->alive && broker_hung_dir(b) != NULL) {
+        return FENCED_AND_HUNG;
+    }
+    switch ((int)s->restart_step) {
+    case BROKER_STEP_STOPPING:
+        return STOPPING;
+    case BROKER_STEP_DOWN:
+        return DOWN;
+    case BROKER_STEP_STARTING:
+        return STARTING;
+    case BROKER_STEP_NOT_SERVING:
+        return NOT_SERVING;
+    default:
+        return b->alive                          ? fault_of_contact(s->contact)
+               : broker_is_fenced_but_running(b) ? FENCED
+               : s->contact == CONTACT_SILENT    ? SILENT
+                                                 : DOWN;
+    }
+}
+
+/* For a broker that responds, and whose disks work. */
+static enum fault fault_of_replicas(const struct model_broker *b)
+{
+    const struct broker_status *s = broker_status_of(b);
+    if (b->out_of_sync > 0 && s->restart_step == BROKER_STEP_STOPPING) {
+        return STOPPING;
+    }
+    if (b->out_of_sync > b->leaderless) {
+        return s->restart_step == BROKER_STEP_CATCHING_UP ? CATCHING_UP : LAGGING;
+    }
+    return b->leaderless > 0                  ? LEADERLESS
+           : broker_is_slow(b, SLOW_FOLLOWER) ? SLOW_IN_ISR
+           : s->paused_ms > 0                 ? BACK
+           : !b->idle                         ? NO_FAULT
+           : b->replicas > 0                  ? EVACUATED
+                                              : EMPTY;
+}
+
 static enum fault fault_of(const struct model_broker *b)
 {
     if (b == NULL) {
         return NO_FAULT;
     }
-    if (!b->alive) {
-        return broker_full_dir(b) != NULL                       ? DOWN_AND_FULL
-               : broker_is_fenced_but_running(b)                ? FENCED
-               : broker_status_of(b)->contact == CONTACT_SILENT ? SILENT
-                                                                : DOWN;
+    if (!b->alive || b->unresponsive_since_ms != 0) {
+        return fault_of_absent(b);
     }
-    if (b->unresponsive_since_ms != 0) {
-        return fault_of_contact(broker_status_of(b)->contact);
-    }
+    const struct broker_status *s = broker_status_of(b);
+    /* The pauses of a broker that has just returned are its outage, which has been told. */
+    bool has_returned =
+        s->restart_step == BROKER_STEP_CATCHING_UP || s->restart_step == BROKER_STEP_BACK;
     return find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
-           : broker_status_of(b)->hung_dir != NULL      ? DISK_HUNG
+           : s->hung_dir != NULL                        ? DISK_HUNG
            : broker_full_dir(b) != NULL                 ? DISK_FULL
-           : broker_status_of(b)->paused_ms > 0         ? PAUSED
-           : broker_is_slow(b, SLOW_RESPONSES)          ? SLOW
+           : s->paused_ms > 0 && !has_returned          ? PAUSED
+           : s->slowness[SLOW_RESPONSES].is_reported    ? SLOW
            : broker_is_slow(b, SLOW_DISK)               ? DISK_SLOW
            : find_dir(b, MODEL_REASON_DIR_FULL) != NULL ? DISK_LOW
-           : b->out_of_sync > b->leaderless             ? LAGGING
-           : b->leaderless > 0                          ? LEADERLESS
-           : broker_is_slow(b, SLOW_FOLLOWER)           ? SLOW_IN_ISR
-           : !b->idle                                   ? NO_FAULT
-           : b->replicas > 0                            ? EVACUATED
-                                                        : EMPTY;
+                                                        : fault_of_replicas(b);
 }
 
 static void attribute_partition(struct diagnosis *d, const struct model_partition *p)
@@ -159,8 +219,9 @@ static void attribute_partition(struct diagnosis *d, const struct model_partitio
     }
     FOR_EACH(r, p->replicas, p->replica_count) {
         enum fault fault = fault_of(model_find_broker(d->m, r->broker));
-        bool explains = state == MODEL_OFFLINE ? fault < LAGGING
-                                               : fault <= LAGGING && model_replica_is_missing(r);
+        bool explains = state == MODEL_OFFLINE
+                            ? fault < LAGGING
+                            : fault <= CATCHING_UP && model_replica_is_missing(r);
         cause = explains && fault < cause ? fault : cause;
     }
     d->partitions[cause][state]++;
@@ -276,7 +337,8 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     const struct model_dir *failed = find_dir(b, MODEL_REASON_DIR_FAILED);
     const struct model_dir *low = find_dir(b, MODEL_REASON_DIR_FULL);
     const char *full = broker_full_dir(b);
-    int64_t read_ms = MAX(b->dirs_read_ms, broker_status_of(b)->read_ms);
+    int64_t read_ms = MAX(MAX(b->dirs_read_ms, broker_status_of(b)->read_ms),
+                          broker_status_of(b)->fenced_read_ms);
     if (fault == DOWN_AND_FULL) {
         text_format(c->what, "broker %d is %s; its disk ", (int)b->id,
                     b->fenced ? "fenced" : "down");
@@ -291,7 +353,7 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     }
     if (broker_status_of(b)->hung_dir != NULL) {
         text_add(c->symptoms, "%s%s %s", separator(c->symptoms), broker_status_of(b)->hung_dir,
-                 fault == DISK_HUNG ? "does not respond" : "was hung when last seen");
+                 broker_hung_dir(b) != NULL ? "does not respond" : "was hung when last seen");
     }
     if (full != NULL) {
         text_add(c->symptoms, "%sno space in %s", separator(c->symptoms), full);
@@ -340,7 +402,7 @@ static void advise_stopped_broker(const struct model *m, const struct model_brok
     if (may_be_restarting(m, c)) {
         text_format(c->remedy, "wait if it is restarting; otherwise %s", faults[fault].remedy);
     }
-    if (!explain_diverged_metadata(m, c)) {
+    if (!explain_diverged_metadata(m, c) && !b->alive) {
         broker_advice_add_for_down(m, b, c->remedy);
     }
 }
@@ -372,12 +434,17 @@ static const struct planned_outage *find_common_mark(const struct model *m, enum
     return mark;
 }
 
+static bool is_restart_step(enum fault fault)
+{
+    return (fault >= DOWN && fault <= NOT_SERVING) || fault == UNRESPONSIVE ||
+           fault == CATCHING_UP || fault == BACK;
+}
+
 /* Returns true if every restart causes this fault for a while. Advice to start the broker, to drain
  * it or to move its leaders would work against the restart. */
 static bool is_part_of_restart(enum fault fault)
 {
-    return fault == DOWN || fault == SILENT || fault == FENCED || fault == UNRESPONSIVE ||
-           fault == PAUSED || fault == LAGGING;
+    return is_restart_step(fault) || fault == FENCED || fault == PAUSED || fault == LAGGING;
 }
 
 /* Replaces the remedy, and returns true, if a running restart explains the fault. */
@@ -389,6 +456,20 @@ static bool advise_waiting(const struct model *m, enum fault fault, struct model
     }
     text_format(c->remedy, "wait for the %s by %.100s", planned_outage_purpose(mark), mark->owner);
     return true;
+}
+
+/* Moving replicas helps only if another broker has room for them. */
+static void advise_full_broker(const struct model *m, const struct model_broker *b,
+                               struct model_cause *c)
+{
+    if (ARRAY_ANY(other, m->brokers, m->broker_count,
+                  other->alive && broker_full_dir(other) == NULL &&
+                      find_dir(other, MODEL_REASON_DIR_FULL) == NULL)) {
+        text_add(c->remedy, ": barnabas cluster rebalance");
+    } else {
+        text_format(c->remedy, "free space, enlarge the disks or lower retention");
+    }
+    advise_emptiest_dir(b, c);
 }
 
 /* Completes the remedy with the command for `b`, which has the fault. */
@@ -413,11 +494,8 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
         cause_propose(c, ADVICE_TRANSFER_LEADERS, "; to move its leaders away",
                       TEXT_FORMAT("barnabas broker evacuate %d --no-maintenance", (int)b->id));
         c->action.broker = b->id;
-    } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
-        text_add(c->remedy, ": barnabas cluster rebalance");
-    }
-    if (fault == DISK_FULL || fault == DISK_LOW) {
-        advise_emptiest_dir(b, c);
+    } else if (fault == DISK_FULL || fault == DISK_LOW) {
+        advise_full_broker(m, b, c);
     }
     if (c->reason == MODEL_REASON_DISK_FULL) {
         advice_add(c->remedy, "; see " RUNBOOK_FULL_DISK);
@@ -434,19 +512,62 @@ static void add_connect_error(const struct model_broker *b, enum fault fault, st
     }
 }
 
+/* Adds how far `b`, which has the fault, has come on its way back. */
+static void add_restart_progress(const struct model *m, const struct model_broker *b,
+                                 enum fault fault, struct model_cause *c)
+{
+    enum { USUAL_START_MS = 120000 };
+    const struct broker_status *s = broker_status_of(b);
+    int64_t starting_ms = model_age_ms(m, s->starting_since_ms);
+    int64_t lag = fault == CATCHING_UP ? broker_restart_sum_lag(m, b->id) : 0;
+    int crashes = fault == CATCHING_UP || fault == BACK ? s->crash_count : 0;
+    c->is_restart_step = is_restart_step(fault);
+    c->since_ms = c->is_restart_step && s->outage_since_ms != 0 ? s->outage_since_ms : c->since_ms;
+    if (lag > 0) {
+        text_add(c->symptoms, "%s%s record%s behind", separator(c->symptoms), TEXT_COUNT(lag),
+                 text_plural(lag));
+    }
+    if (crashes > 1) {
+        text_add(c->symptoms, "%sdown %d times within minutes", separator(c->symptoms), crashes);
+    }
+    if ((fault == STARTING || fault == NOT_SERVING) && starting_ms > USUAL_START_MS) {
+        text_format(c->remedy, "this has lasted %s; check the broker's log and its disks",
+                    TEXT_AGE(starting_ms));
+    }
+}
+
+static bool has_unreachable_leaders(const struct model_broker *b, enum fault fault)
+{
+    return b->alive && b->unresponsive_since_ms != 0 && is_restart_step(fault);
+}
+
+/* Returns the condition that selects `b` in a view. A restart passes through several. */
+static enum model_reason_id reason_of(const struct model_broker *b, enum fault fault)
+{
+    if (fault < DOWN || fault > NOT_SERVING) {
+        return faults[fault].reason;
+    }
+    return b->fenced                       ? MODEL_REASON_FENCED
+           : !b->alive                     ? MODEL_REASON_MISSING
+           : b->unresponsive_since_ms != 0 ? MODEL_REASON_UNRESPONSIVE
+                                           : faults[fault].reason;
+}
+
 static void add_broker_cause(struct diagnosis *d, enum fault fault)
 {
     const struct model_broker *worst = NULL;
     char ids[TEXT_MAX] = "";
     int count = 0;
-    int64_t leaders = 0;
+    int64_t unreachable = 0;
+    int64_t unwritable = 0;
     enum { MAX_LISTED = 6 };
     FOR_EACH(b, d->m->brokers, d->m->broker_count) {
         if (fault_of(b) == fault) {
             worst = worst == NULL || slowness_ms_of(b, fault) > slowness_ms_of(worst, fault)
                         ? b
                         : worst;
-            leaders += b->leaders;
+            unreachable += has_unreachable_leaders(b, fault) ? b->leaders : 0;
+            unwritable += broker_status_of(b)->unwritable;
             if (++count <= MAX_LISTED) {
                 text_add(ids, "%s%d", separator(ids), (int)b->id);
             }
@@ -460,8 +581,8 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
         text_add(ids, " and %d more", count - MAX_LISTED);
     }
     struct model_cause *c =
-        add_cause(d, fault == DOWN && !worst->fenced ? MODEL_REASON_MISSING : faults[fault].reason,
-                  health_condition_of(faults[fault].reason)->severity, faults[fault].remedy);
+        add_cause(d, reason_of(worst, fault), health_condition_of(faults[fault].reason)->severity,
+                  faults[fault].remedy);
     text_add(c->what, "broker%s %s %s", text_plural(count), ids,
              count == 1 ? faults[fault].singular : faults[fault].plural);
     FOR_EACH(b, d->m->brokers, d->m->broker_count) {
@@ -470,7 +591,10 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
         }
     }
     add_partition_symptoms(d, fault, c, c->symptoms);
-    add_partitions(c->symptoms, fault == UNRESPONSIVE ? leaders : 0, "without a reachable leader");
+    add_partitions(c->symptoms, unreachable, "without a reachable leader");
+    add_partitions(c->symptoms, unwritable, "unwritable");
+    c->severity = unwritable > 0 ? MODEL_HEALTH_CRITICAL : c->severity;
+    add_restart_progress(d->m, worst, fault, c);
     add_slowness(worst, fault, c);
     if (!advise_waiting(d->m, fault, c)) {
         add_command(d->m, worst, fault, c);
@@ -532,6 +656,9 @@ static void add_quorum_cause(struct diagnosis *d)
     if (ARRAY_ANY(b, d->m->brokers, d->m->broker_count, broker_full_dir(b) != NULL)) {
         advice_add(c->remedy,
                    "; a controller with a full disk cannot vote, so first see " RUNBOOK_FULL_DISK);
+    } else if (ARRAY_ANY(b, d->m->brokers, d->m->broker_count, broker_hung_dir(b) != NULL)) {
+        text_format(c->remedy, "a controller with a hung disk cannot vote, so first check those "
+                               "disks; the quorum returns when they respond");
     }
     (void)explain_diverged_metadata(d->m, c);
 }
@@ -560,12 +687,19 @@ static bool repeats_late_broker(const struct diagnosis *d, const struct model_re
     FOR_EACH(b, d->m->brokers, d->m->broker_count) {
         char name[32]; /* As the poller writes it into a request's error. */
         snprintf(name, sizeof name, ", broker %d: ", (int)b->id);
-        bool is_slow = broker_is_slow(b, SLOW_RESPONSES);
-        if ((is_slow || broker_status_of(b)->waiting_ms > 0) && strstr(r->what, name) != NULL) {
-            return is_slow || (d->count > 0 && strstr(d->causes[d->count - 1].what, name) != NULL);
+        bool has_line = broker_is_slow(b, SLOW_RESPONSES) || !model_broker_responds(d->m, b->id);
+        if ((has_line || broker_status_of(b)->waiting_ms > 0) && strstr(r->what, name) != NULL) {
+            return has_line || (d->count > 0 && strstr(d->causes[d->count - 1].what, name) != NULL);
         }
     }
     return false;
+}
+
+static bool explains_voter(enum fault fault, enum model_reason_id reason)
+{
+    return reason == MODEL_REASON_VOTER_UNRESPONSIVE
+               ? fault <= UNRESPONSIVE
+               : fault == STARTING || fault == CATCHING_UP || fault == FENCED_AND_HUNG;
 }
 
 /* Returns true if the condition is a symptom of a broker fault or of a lost quorum. */
@@ -574,11 +708,10 @@ static bool is_symptom(const struct diagnosis *d, const struct model_reason *r)
     const struct model *m = d->m;
     switch ((int)r->id) {
     case MODEL_REASON_VOTER_UNRESPONSIVE:
-        return count_lost_voters(m, DOWN_AND_FULL) + count_lost_voters(m, DOWN) +
-                   count_lost_voters(m, SILENT) + count_lost_voters(m, FENCED) +
-                   count_lost_voters(m, MISROUTED) + count_lost_voters(m, INACCESSIBLE) +
-                   count_lost_voters(m, UNRESPONSIVE) ==
-               r->count;
+    case MODEL_REASON_VOTER_BEHIND:
+        return ARRAY_ALL(v, m->quorum.nodes, m->quorum.node_count,
+                         !model_reason_of_voter(r->id, m, v) ||
+                             explains_voter(fault_of(model_find_broker(m, v->node)), r->id));
     case MODEL_REASON_UNREAD:
         return model_quorum_is_lost(m) || repeats_late_broker(d, r) ||
                (m->counted[MODEL_REASON_UNRESPONSIVE] > 0 &&
@@ -732,7 +865,7 @@ static void visit_selected(const struct model *m, const struct model_cause *c, c
         }
     }
     FOR_EACH(g, m->groups, m->group_count) {
-        if (c->reason != MODEL_REASON_GROUP_IDLE && model_reason_of_group(c->reason, g)) {
+        if (model_reason_of_group(c->reason, g)) {
             visit(ctx, (struct cause_object){CAUSE_GROUP, g->group, 0});
         }
     }

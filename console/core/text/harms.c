@@ -1,6 +1,7 @@
 #include "console/core/text/harms.h"
 
 #include "common/base/uninitialized.h"
+#include "console/core/health/blocked_writes.h"
 #include "console/core/health/client_failures.h"
 #include "console/core/health/group_outage.h"
 #include "console/core/health/health_conditions.h"
@@ -110,6 +111,10 @@ static bool explains_outage(const struct root *root, UNUSED const struct model_c
             continue;
         }
         const struct model_partition *p = group_find_blocking_partition(m, g);
+        const struct model_broker *blocked = p != NULL ? blocked_writes_find_broker(m, p) : NULL;
+        if (blocked != NULL && names_broker(root, blocked->id)) {
+            return true;
+        }
         bool has_brokers =
             ARRAY_ANY(o, root->cause->objects, root->cause->object_count, o->kind == CAUSE_BROKER);
         if (p == NULL ? names_broker(root, g->coordinator)

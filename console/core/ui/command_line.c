@@ -43,7 +43,8 @@ static bool open_view(struct ui *ui, const struct command_call *call, struct err
     if (m == NULL && names_object) {
         return ERR_FAIL(why, false, "the cluster has not responded yet");
     }
-    if (names_object && !t.view.ops->is_read_on_demand && !command_target_exists(&t.view, m, why)) {
+    if (names_object && !t.view.ops->is_read_on_demand &&
+        command_target_check(&t.view, m, why) != ERR_NONE) {
         return false;
     }
     view_stack_open_target(ui, &t.view);

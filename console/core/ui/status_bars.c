@@ -304,7 +304,9 @@ static void draw_request_rate(const struct ui *ui, struct screen *s, int row)
     }
 }
 
-static void draw_message(const struct ui *ui, struct screen *s, int row)
+/* Draws the message line, which ends in `row`, and returns its first row. A long message grows
+ * upwards, because its end often has the valid values or the remedy. */
+static int draw_message(const struct ui *ui, struct screen *s, int top, int row)
 {
     char text[TEXT_MAX] = "";
     char hidden[TEXT_MAX];
@@ -314,7 +316,10 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
         screen_put(s, row, 0, STYLE_NORMAL, text);
         draw_request_rate(ui, s, row + 1);
     } else if (ui->message[0] != '\0') {
-        screen_put(s, row, 0, ui->message_style, TEXT_SAFE(ui->message));
+        struct area area = {0, 0, MAX((row - top) / 2, 1), screen_columns(s)};
+        area.rows = MAX(panel_draw_text(NULL, area, ui->message_style, ui->message), 1);
+        area.row = row = row - area.rows + 1;
+        panel_draw_text(s, area, ui->message_style, ui->message);
     } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
         /* Show the poll error in the message line. Until the first successful poll, it appears on
          * the "connecting" screen instead. */
@@ -322,6 +327,7 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
     } else if (part_error != NULL) {
         screen_put(s, row, 0, STYLE_WARNING, TEXT_SAFE(part_error));
     }
+    return row;
 }
 
 /* Returns the keyboard hints for the bottom bar while a dialog is open, or those of the view.
@@ -507,8 +513,7 @@ static int draw_footer(struct ui *ui, struct screen *s, int top)
     if (ui->menu.open) {
         return menu_draw(ui, s, top, row);
     }
-    draw_message(ui, s, row);
-    return row;
+    return draw_message(ui, s, top, row);
 }
 
 void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)

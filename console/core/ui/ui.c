@@ -114,7 +114,7 @@ static void summarize_causes(struct ui *ui)
     int count = m == NULL ? 0 : model_causes(m, causes);
     ui->notice_count = ui->problem_count = 0;
     for (int i = 0; i < count; i++) {
-        if (causes[i].cause_distance == 0 && causes[i].reason != MODEL_REASON_GROUP_IDLE) {
+        if (causes[i].cause_distance == 0) {
             ++*(causes[i].severity == MODEL_HEALTH_OK ? &ui->notice_count : &ui->problem_count);
         }
     }

@@ -91,40 +91,38 @@ const char *command_target_selected(struct arena *arena, const struct command *c
                    find_argument(arena, c, &v->scope));
 }
 
-static bool topic_exists(const struct view_target *target, const struct model *m,
-                         struct err_text *text)
+static enum err check_topic(const struct view_target *target, const struct model *m,
+                            struct err_text *text)
 {
     const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
     if (target->topic != NULL && !target->ops->allows_missing_topic &&
         (t == NULL || t->error != NULL)) {
-        return ERR_FAIL(text, false, "topic %.249s: %s%s", target->topic,
-                        t == NULL ? "not found" : t->error,
+        return ERR_FAIL(text, t == NULL ? ERR_NOT_FOUND : ERR_IO, "topic %.249s: %s%s",
+                        target->topic, t == NULL ? "not found" : t->error,
                         name_match_suggest_topic(m, target->topic, TEXT_BUFFER));
     }
     if (target->ops->object == &object_partition && view_target_has_partition(target) &&
         model_find_partition(m, target->topic, target->partition) == NULL) {
-        return ERR_FAIL(text, false, "partition %.249s-%d: not found", target->topic,
+        return ERR_FAIL(text, ERR_NOT_FOUND, "partition %.249s-%d: not found", target->topic,
                         (int)target->partition);
     }
-    return true;
+    return ERR_NONE;
 }
 
-bool command_target_exists(const struct view_target *target, const struct model *m,
-                           struct err_text *text)
+enum err command_target_check(const struct view_target *target, const struct model *m,
+                              struct err_text *text)
 {
     const struct view_ops *ops = target->ops;
-    if (!topic_exists(target, m, text)) {
-        return false;
-    }
+    RETURN_IF_ERROR(check_topic(target, m, text));
     if (target->group != NULL && !ops->allows_missing_group &&
         model_find_group(m, target->group) == NULL) {
         bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
-        return ERR_FAIL(text, false, "group %.255s: %s%s", target->group,
+        return ERR_FAIL(text, listed ? ERR_NOT_FOUND : ERR_IO, "group %.255s: %s%s", target->group,
                         listed ? "not found" : "not all groups could be listed",
                         name_match_suggest_group(m, target->group, TEXT_BUFFER));
     }
     if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
-        return ERR_FAIL(text, false, "broker %d: not found", (int)target->broker);
+        return ERR_FAIL(text, ERR_NOT_FOUND, "broker %d: not found", (int)target->broker);
     }
-    return ops->exists == NULL || ops->exists(target, m, text);
+    return ops->check_target == NULL ? ERR_NONE : ops->check_target(target, m, text);
 }

@@ -19,7 +19,7 @@ bool command_target_parse(struct command_target *out, const struct command *c,
  * supplies it. The result is in `arena` or borrowed from `v`; it is NULL if neither fits. */
 const char *command_target_selected(struct arena *arena, const struct command *c,
                                     const struct view *v);
-/* Returns false and sets `text` if the named object is not in `m`. An empty table would look like
- * success. */
-bool command_target_exists(const struct view_target *target, const struct model *m,
-                           struct err_text *text);
+/* Fails and sets `text` if the named object is not in `m`, because an empty table would look like
+ * success. The error is ERR_NOT_FOUND only if the object certainly does not exist for this user. */
+enum err command_target_check(const struct view_target *target, const struct model *m,
+                              struct err_text *text);

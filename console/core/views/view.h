@@ -200,8 +200,9 @@ struct view_ops {
     /* Validates the words of the view's command and joins them into `line`, of SECURITY_LINE_BYTES,
      * or returns false and sets `text`. */
     bool (*join_command)(const char *const words[], int count, char *line, struct err_text *text);
-    /* Returns false and sets `text` if `m` lacks the target's own object. */
-    bool (*exists)(const struct view_target *t, const struct model *m, struct err_text *text);
+    /* Fails like command_target_check() if `m` lacks the target's own object. */
+    enum err (*check_target)(const struct view_target *t, const struct model *m,
+                             struct err_text *text);
     bool is_read_on_demand; /* The screen cannot tell that before the view is open. */
     bool allows_missing_topic;
     bool allows_missing_group;

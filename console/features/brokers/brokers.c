@@ -35,6 +35,13 @@ static const char *mark_label(const struct model *m, int32_t id)
                                                                 : NULL;
 }
 
+static const char *disk_label(const struct model_broker *b)
+{
+    return broker_hung_dir(b) != NULL   ? "disk hung"
+           : broker_full_dir(b) != NULL ? "disk full"
+                                        : NULL;
+}
+
 static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
@@ -43,17 +50,19 @@ static void state_value(const struct row *row, struct cell *c)
     const char *state = b->alive && m->unreachable_ms != 0 ? "no answer" : broker_state_label(b);
     const char *mark = mark_label(m, b->id);
     bool is_marked = mark != NULL;
-    bool is_full = str_equal(state, "up") && broker_full_dir(b) != NULL;
-    state = is_full ? "disk full" : state;
+    const char *disk_fault = disk_label(b);
+    bool is_blocked = str_equal(state, "up") && disk_fault != NULL;
+    state = is_blocked ? disk_fault : state;
     if (is_marked) {
         cell_text(c, str_equal(state, "up") ? mark : TEXT_FORMAT("%s, %s", state, mark));
     } else {
         /* Where an evacuation leaves no mark, the lack of leaders is its only sign. */
         const char *idle = model_stores_intents(m) ? "idle" : "evacuated";
-        cell_text(c, !b->idle || is_full ? state : b->replicas > 0 ? idle : "empty");
+        cell_text(c, !b->idle || is_blocked ? state : b->replicas > 0 ? idle : "empty");
     }
-    bool is_slow = broker_is_slow(b, SLOW_RESPONSES) || broker_is_slow(b, SLOW_FOLLOWER);
-    c->style = is_full ? STYLE_CRITICAL
+    bool is_slow = broker_is_slow(b, SLOW_RESPONSES) || broker_is_slow(b, SLOW_FOLLOWER) ||
+                   broker_status_of(b)->restart_step == BROKER_STEP_CATCHING_UP;
+    c->style = is_blocked ? STYLE_CRITICAL
                : b->idle || (model_broker_responds(m, b->id) && (is_marked || is_slow))
                    ? STYLE_WARNING
                : model_broker_responds(m, b->id) ? STYLE_GOOD

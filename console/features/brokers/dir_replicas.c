@@ -1,4 +1,5 @@
-/* The replicas in one log directory, with the progress of those that are moving in or out. */
+/* The replicas in one log directory, the largest first, with the progress of those that are moving
+ * in or out. */
 #include "console/core/app/output/listing.h"
 #include "console/core/snapshot/storage/dir_contents.h"
 #include "console/core/term/column.h"
@@ -48,15 +49,29 @@ static const struct column columns[] = {
     {"moving", 12, 60, TEXT_NAME, 0, .value = moving_value},
 };
 
+/* The directory's own order, by name, decides among equal sizes. */
+DEFINE_ORDER(largest_first, struct row,
+             COMPARE(((const struct model_dir_replica *)b->item)->size_bytes,
+                     ((const struct model_dir_replica *)a->item)->size_bytes),
+             COMPARE(a->item, b->item));
+
 static void load(struct view *v)
 {
     const struct model_broker *b = model_find_broker(v->model, v->scope.broker);
     const struct model_dir *d = model_find_dir(b, v->scope.directory);
-    for (int i = 0; d != NULL && i < d->content_count; i++) {
-        const struct model_dir_replica *r = &d->contents[i];
+    if (d == NULL) {
+        return;
+    }
+    AUTO_FREE struct row *rows = mem_array((size_t)d->content_count + 1, sizeof *rows);
+    int count = 0;
+    FOR_EACH(r, d->contents, d->content_count) {
         if (!v->hide_internal || !model_topic_is_internal(v->model, r->topic)) {
-            table_add(&v->table, (struct row){{r->topic, r->partition}, r, b});
+            rows[count++] = (struct row){{r->topic, r->partition}, r, b};
         }
+    }
+    ARRAY_SORT(rows, count, largest_first);
+    FOR_EACH(row, rows, count) {
+        table_add(&v->table, *row);
     }
 }
 

@@ -1,4 +1,5 @@
 /* The list of clients, the busiest first, and one client's traffic by topic and partition. */
+#include "common/wire/kafka_error.h"
 #include "console/base/json_strings.h"
 #include "console/core/app/output/json_output.h"
 #include "console/core/app/output/listing.h"
@@ -48,8 +49,38 @@ static void partition_name_value(const struct row *row, struct cell *c)
     }
 }
 
+/* Brokers answer with these errors after every election or rebalance, and the client then retries.
+ * Returns the meaning of the client's last error if it is one of them, or else NULL. */
+static const char *describe_redirection(const struct model_client *c)
+{
+    static const struct {
+        enum kafka_error error;
+        const char *text;
+    } rows[] = {{KAFKA_NOT_LEADER_OR_FOLLOWER, "leader moved"},
+                {KAFKA_FENCED_LEADER_EPOCH, "leader moved"},
+                {KAFKA_UNKNOWN_LEADER_EPOCH, "leader moved"},
+                {KAFKA_OFFSET_NOT_AVAILABLE, "leader moved"},
+                {KAFKA_NOT_COORDINATOR, "coordinator moved"},
+                {KAFKA_COORDINATOR_LOAD_IN_PROGRESS, "coordinator moved"},
+                {KAFKA_REBALANCE_IN_PROGRESS, "rebalancing"},
+                {KAFKA_MEMBER_ID_REQUIRED, "rebalancing"}};
+    auto found =
+        ARRAY_FIND(r, rows, ARRAY_LENGTH(rows), str_equal(c->error, kafka_error_name(r->error)));
+    return found != NULL ? found->text : NULL;
+}
+
+/* A redirected client has recovered if its records flow, and most of its requests succeed. */
+static bool has_failing_requests(const struct model_client *c)
+{
+    const int64_t *milli = c->rates.milli;
+    bool has_recovered = describe_redirection(c) != NULL &&
+                         MAX(milli[CLIENT_RECORDS_IN], milli[CLIENT_RECORDS_OUT]) > 0 &&
+                         milli[CLIENT_ERRORS] <= milli[CLIENT_REQUESTS] / 2;
+    return milli[CLIENT_ERRORS] > 0 && !has_recovered;
+}
+
 DEFINE_ROW_TEST(has_problem, void,
-                rate_of(row, CLIENT_ERRORS) > 0 || rate_of(row, CLIENT_THROTTLE_MS) > 0 ||
+                has_failing_requests(it) || rate_of(row, CLIENT_THROTTLE_MS) > 0 ||
                     reported_of(it, CLIENT_REPORTED_ERROR_RATE) > 0 ||
                     reported_of(it, CLIENT_REPORTED_RETRY_RATE) > 0 ||
                     client_is_flooding(row->owner, it))
@@ -61,12 +92,15 @@ static void state_value(const struct row *row, struct cell *c)
         cell_text(c, "throttled");
     } else if (client_is_flooding(row->owner, client)) {
         cell_text(c, "flooding");
-    } else if (rate_of(row, CLIENT_ERRORS) > 0) {
-        cell_text(c, client->error);
+    } else if (has_failing_requests(client)) {
+        cell_text(c, text_or(describe_redirection(client), client->error));
     } else if (reported_of(client, CLIENT_REPORTED_ERROR_RATE) > 0) {
         cell_text(c, "sends fail");
     } else if (reported_of(client, CLIENT_REPORTED_RETRY_RATE) > 0) {
         cell_text(c, "retrying");
+    } else if (rate_of(row, CLIENT_ERRORS) > 0) {
+        CELL_ADD(c, STYLE_DIM, "active, %s", describe_redirection(client));
+        c->brief_bytes = strlen("active");
     } else {
         cell_text(c,
                   client->user == NULL       ? NULL
@@ -419,7 +453,7 @@ static void detail_header(const struct view *v, struct view_head *h)
         describe_report(v->model, c, view_head_line(h, STYLE_NORMAL));
     }
     describe_problems(v->model, c, problems);
-    bool is_current = c->rates.milli[CLIENT_THROTTLE_MS] > 0 || c->rates.milli[CLIENT_ERRORS] > 0;
+    bool is_current = c->rates.milli[CLIENT_THROTTLE_MS] > 0 || has_failing_requests(c);
     view_head_text(h, is_current ? STYLE_NOTICE : STYLE_DIM, problems);
 }
 

@@ -15,7 +15,7 @@
 
 enum { SINK_LAG_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
 #define CONNECT_VIEW(other)                                                                        \
-    .parts = 1u << MODEL_CONNECT | (other), .rows_from = MODEL_CONNECT, .exists = exists
+    .parts = 1u << MODEL_CONNECT | (other), .rows_from = MODEL_CONNECT, .check_target = check_target
 
 const struct object_kind object_connector = {NAME_OWN, .placeholder = "CONNECTOR"};
 
@@ -26,16 +26,20 @@ struct assignment {
     const char *value;
 };
 
-static bool exists(const struct view_target *t, const struct model *m, struct err_text *text)
+static enum err check_target(const struct view_target *t, const struct model *m,
+                             struct err_text *text)
 {
     if (m->is_recorded &&
         (t->ops == &view_connector_offsets || t->ops == &view_connector_plugins)) {
-        return ERR_FAIL(text, false, "recordings omit the offsets and plug-ins of Kafka Connect");
+        return ERR_FAIL(text, ERR_UNSUPPORTED,
+                        "recordings omit the offsets and plug-ins of Kafka Connect");
     }
-    return t->name == NULL || connector_find(m, t->name) != NULL ||
-           ERR_FAIL(text, false, "connector %.255s: %s", t->name,
-                    m->parts[MODEL_CONNECT].read_ms != 0 ? "not found"
-                                                         : "the connectors could not be listed");
+    if (t->name == NULL || connector_find(m, t->name) != NULL) {
+        return ERR_NONE;
+    }
+    bool is_listed = m->parts[MODEL_CONNECT].read_ms != 0;
+    return ERR_FAIL(text, is_listed ? ERR_NOT_FOUND : ERR_IO, "connector %.255s: %s", t->name,
+                    is_listed ? "not found" : "the connectors could not be listed");
 }
 
 static void poll_view(struct view_poll *p)

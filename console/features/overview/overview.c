@@ -145,10 +145,6 @@ static void load(struct view *v)
     int count = model_causes(v->model, causes);
     o->lines = arena_array(&v->arena, (size_t)count + OVERVIEW_TOTALS, sizeof *o->lines);
     for (int i = 0; i < count; i++) {
-        /* Nearly every cluster has idle groups. On the screen, the panel of flows counts them. */
-        if (causes[i].reason == MODEL_REASON_GROUP_IDLE && v->is_on_screen) {
-            continue;
-        }
         struct overview_line *l = &o->lines[o->cause_count++];
         l->cause = causes[i];
         l->opens = detail_view(&l->cause);
@@ -194,8 +190,9 @@ const struct overview_remedy *overview_selected_remedy(const struct view *v)
 static struct row_id identify_problem(const struct model_cause *c)
 {
     bool has_broker = c->object_count > 0 && c->objects->kind == CAUSE_BROKER;
+    enum model_reason_id reason = c->is_restart_step ? MODEL_REASON_FENCED : c->reason;
     return (struct row_id){text_or(c->group, text_or(c->subject.name, "")),
-                           (has_broker ? c->objects->number * MODEL_REASON_COUNT : 0) + c->reason};
+                           (has_broker ? c->objects->number * MODEL_REASON_COUNT : 0) + reason};
 }
 
 static const struct model_cause *shown_cause(const struct table *t, size_t index)

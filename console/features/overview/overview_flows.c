@@ -347,7 +347,7 @@ static void status_value(const struct row *row, struct cell *c)
     }
 }
 
-/* A narrow window has no status column, so a problem also colours the reader's name. */
+/* A problem also colours the reader's name. */
 static void reader_value(const struct row *row, struct cell *c)
 {
     const struct endpoint *reader = endpoint_of(row->item, false);
@@ -373,11 +373,12 @@ DEFINE_CELL(lag_value, struct line,
 DEFINE_CELL(backlog_trend, struct line,
             if (progress_of(row) != NULL) view_show_backlog_trend(c, progress_of(row)->group))
 
+/* In a narrow window, the bars and trends give way before a status is cut. */
 static const struct column columns[] = {
     {"writer", 6, 32, TEXT_NAME, 0, .value = writer_value},
     {"", 0, 0, TEXT_RIGHT, 0, more_writers_value, .is_graph = true},
     {"records", 7, 0, TEXT_RIGHT, 0, .value = rate_value},
-    {"", 6, 20, TEXT_LEFT, 6, .value = rate_meter},
+    {"", 6, 20, TEXT_LEFT, 7, .value = rate_meter},
     {"", 0, 0, TEXT_LEFT, 1, writer_arrow, .is_graph = true},
     {"topic", 8, 48, TEXT_NAME, 0, .value = topic_value},
     TREND_COLUMN(6, topic_trend),
@@ -385,10 +386,10 @@ static const struct column columns[] = {
     {"", 0, 0, TEXT_LEFT, 1, reader_arrow, .is_graph = true},
     {"reader", 8, 40, TEXT_NAME, 0, .value = reader_value},
     {"", 0, 0, TEXT_RIGHT, 0, more_readers_value, .is_graph = true},
-    {"lag", 6, 0, TEXT_RIGHT, 5, .value = lag_value},
+    {"lag", 6, 0, TEXT_RIGHT, 4, .value = lag_value},
     {"behind", 6, 0, TEXT_RIGHT, 0, .value = behind_value},
-    TREND_COLUMN(2, backlog_trend),
-    {"status", 6, 32, TEXT_LEFT, 4, .value = status_value},
+    TREND_COLUMN(5, backlog_trend),
+    {"status", 6, 32, TEXT_LEFT, 1, .value = status_value},
 };
 
 /* The flows that pass the filter, and the lines that each gets. */
@@ -461,10 +462,6 @@ static void draw_frame(const struct view *v, int shown_count, struct screen *s, 
     char note[TEXT_MAX] = "";
     if (shown_count < o->flow_topic_count) {
         text_add(note, "%d of %s active topics", shown_count, TEXT_COUNT(o->flow_topic_count));
-    }
-    if (o->idle_groups > 0) {
-        text_add(note, "%s%s idle group%s", note[0] != '\0' ? ", " : "", TEXT_COUNT(o->idle_groups),
-                 text_plural(o->idle_groups));
     }
     overview_draw_frame(v, s, area, (struct panel_frame){"Data flow", note, STYLE_DIM, boxed},
                         parts);

@@ -282,7 +282,7 @@ static void grant_rows(struct entry *e, int rows, int *left)
 static void share_rows(struct entries *e, int left, bool cursor_moved)
 {
     struct entry *selected = e->selected < 0 ? NULL : &e->at[e->selected];
-    bool expands = selected != NULL && (cursor_moved || e->selected < e->problems);
+    bool expands = selected != NULL && (cursor_moved || overview_needs_action(selected->cause));
     if (expands) {
         grant_rows(selected, 1, &left);
     }
@@ -338,11 +338,11 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
     int actionable = ARRAY_SUM(int, entry, e.at, e.count, overview_needs_action(entry->cause));
     bool is_on_harm = e.selected >= 0 && e.selected < e.problems && is_harm(e.at[e.selected].cause);
     problem_rows += is_on_harm ? e.at[e.selected].full_rows - 1 : 0;
-    bool is_one_group = actionable == 1 && e.at[0].cause->group != NULL;
-    int cursor_extra =
-        (v->table.moved && e.selected >= e.problems) || is_one_group ? notice_extra : 0;
-    if (v->table.has_jumped && e.selected >= e.problems) {
-        /* The operator is not browsing the notices, so the other panels need not give way. */
+    int cursor_extra = v->table.moved && e.selected >= e.problems ? notice_extra : 0;
+    bool is_browsing = v->table.moved && !v->table.has_jumped;
+    if (!is_browsing && e.selected >= e.problems &&
+        (v->table.has_jumped || overview_needs_action(e.at[e.selected].cause))) {
+        /* The other panels give way only to the remedy of the selected notice. */
         cursor_extra = e.at[e.selected].full_rows - 1;
     }
     bool has_room = actionable <= 1 || area.rows >= TALL_VIEW_ROWS;

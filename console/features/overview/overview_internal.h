@@ -49,7 +49,6 @@ struct overview {
     struct overview_line *lines; /* The causes, and then the totals. */
     int cause_count;
     struct overview_line hot_line;
-    int idle_groups;
     struct overview_ranking brokers; /* By severity of their problems. */
     int flow_topic_count;            /* Including those that have no row. */
     /* The most important first: the problems in the chart's time, its other events, and the

@@ -75,6 +75,5 @@ void overview_rank_objects(struct view *v, struct overview *o)
         struct overview_broker listed = {*b, followers[b - m->brokers]};
         ranked->item = arena_dup(&v->arena, &listed, sizeof listed);
     }
-    o->idle_groups = ARRAY_SUM(int, g, m->groups, m->group_count, group_is_idle(g));
     rank_events(v, o);
 }

@@ -234,13 +234,15 @@ const struct view_ops view_transactions = {
     LISTING(.needs = NEEDS_LIVE_BROKERS),
 };
 
-static bool exists(const struct view_target *t, const struct model *m, struct err_text *text)
+static enum err check_target(const struct view_target *t, const struct model *m,
+                             struct err_text *text)
 {
-    return transaction_find(m, t->name) != NULL ||
-           ERR_FAIL(text, false, "transaction %.255s: %s", t->name,
-                    m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
-                        ? "not found"
-                        : "not all transactions could be listed");
+    if (transaction_find(m, t->name) != NULL) {
+        return ERR_NONE;
+    }
+    bool is_listed = m->parts[MODEL_TRANSACTIONS].state == MODEL_READ;
+    return ERR_FAIL(text, is_listed ? ERR_NOT_FOUND : ERR_IO, "transaction %.255s: %s", t->name,
+                    is_listed ? "not found" : "not all transactions could be listed");
 }
 
 static json_t *transaction_json(const struct view *v)
@@ -261,7 +263,7 @@ const struct view_ops view_transaction = {
     .load = load_partitions,
     .open = open_records,
     .head = detail_header,
-    .exists = exists,
+    .check_target = check_target,
     .is_read_on_demand = true,
     LISTING(.json = transaction_json, .csv_fields = &transaction_partition_fields,
             .csv_lists = {"partitions"}),

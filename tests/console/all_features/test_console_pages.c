@@ -13,6 +13,7 @@
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/snapshot/security.h"
+#include "console/core/ui/commands.h"
 #include "console/core/ui/page.h"
 #include "console/features/overview/screens.h"
 #include "console/features/settings/screens.h"
@@ -217,6 +218,63 @@ static void test_settings_that_cannot_arrive_are_not_awaited(UNUSED void **state
     view_free(v);
 }
 
+static void test_a_disk_lists_its_largest_replicas_first(UNUSED void **state)
+{
+    struct model *m = model_copy(model);
+    struct model_dir_replica replicas[] = {
+        {"a", .size_bytes = 10}, {"b", .size_bytes = 900}, {"c", .size_bytes = 1000}};
+    struct model_dir *dir = m->brokers[0].dirs;
+    dir->contents = arena_dup(&m->arena, replicas, sizeof replicas);
+    dir->content_count = ARRAY_LENGTH(replicas);
+    struct view_target target = VIEW_TARGET(view_named("replicas"), .directory = dir->path);
+    target.broker = m->brokers[0].id;
+    show(m);
+    view_stack_open_target(&ui, &target);
+    const struct table *t = &ui_view(&ui)->table;
+    assert_int_equal(t->shown_count, 3);
+    for (size_t i = 0; i < t->shown_count; i++) {
+        assert_string_equal(t->rows[t->shown[i]].id.name, replicas[2 - i].topic);
+    }
+}
+
+static void test_a_redirected_client_is_healthy_while_its_records_flow(UNUSED void **state)
+{
+    for (int64_t records_milli = 0; records_milli <= 50000; records_milli += 50000) {
+        struct model *m = model_copy(model);
+        struct model_client writer = {.user = "u",
+                                      .host = "h",
+                                      .client_id = "shop",
+                                      .connections = 1,
+                                      .error = "NOT_LEADER_OR_FOLLOWER",
+                                      .error_api = "Produce",
+                                      .rates.milli = {[CLIENT_REQUESTS] = 10000,
+                                                      [CLIENT_ERRORS] = 200,
+                                                      [CLIENT_RECORDS_IN] = records_milli}};
+        clients_name(&m->arena, &writer);
+        struct model_clients clients = {arena_dup(&m->arena, &writer, sizeof writer), 1,
+                                        .brokers = 2};
+        m->clients = arena_dup(&m->arena, &clients, sizeof clients);
+        show(m);
+        keys(":clients\n");
+        const struct view *v = ui_view(&ui);
+        struct column column = view_column(v->ops, "state", 0);
+        struct cell cell = {0};
+        column_fill(&column, v->model, &v->table.rows[0], &cell);
+        assert_string_equal(cell.text, records_milli > 0 ? "active, leader moved" : "leader moved");
+        assert_int_equal(v->ops->has_problem(&v->table.rows[0]), records_milli == 0);
+    }
+}
+
+static void test_a_long_error_is_shown_to_its_end(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys(":group reset workers never\n");
+    assert_true(strlen(ui.message) > 80);
+    if (screen_columns(screen) >= 80) {
+        expect(strrchr(ui.message, ' ') + 1);
+    }
+}
+
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
@@ -225,6 +283,10 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_the_interface_is_smaller_than_in_0_11, start, stop),
         cmocka_unit_test_setup_teardown(test_tab_cycles_and_escape_leaves_the_page, start, stop),
         cmocka_unit_test_setup_teardown(test_unavailable_tabs_are_hidden, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_disk_lists_its_largest_replicas_first, start, stop),
+        cmocka_unit_test_setup_teardown(test_a_redirected_client_is_healthy_while_its_records_flow,
+                                        start, stop),
+        cmocka_unit_test_setup_teardown(test_a_long_error_is_shown_to_its_end, start, stop),
         cmocka_unit_test_setup_teardown(test_pages_link_to_each_other, start, stop),
         cmocka_unit_test_setup_teardown(test_the_flow_folds_writers_and_idle_groups, start, stop),
         cmocka_unit_test_setup_teardown(test_access_lists_only_the_acls_of_the_object, start, stop),

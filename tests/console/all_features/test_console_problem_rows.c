@@ -104,6 +104,10 @@ static bool raise_on_broker(struct model *m, enum model_reason_id id)
     case MODEL_REASON_DISK_FULL:
         s->full_dir = "/data";
         return true;
+    case MODEL_REASON_WRITES_BLOCKED:
+        s->full_dir = "/data";
+        s->unwritable = 1;
+        return true;
     case MODEL_REASON_SLOW_BROKER:
         s->paused_ms = 6000;
         return true;

@@ -452,7 +452,7 @@ static void test_interrupted_change_is_offered(void **state)
     ui_show(&ui, model);
     offer_resume();
     keys("c");
-    assert_true(shows("postponed; use :change continue|undo|forget 20261123"));
+    assert_true(shows("postponed; use :change continue|undo|forget") && shows("20261123"));
     offer_resume();
     assert_true(shows("r: finish   u: undo   c: forget"));
     keys("c");

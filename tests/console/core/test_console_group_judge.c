@@ -247,7 +247,7 @@ static void test_idle_groups_fold_below_the_most_urgent_ones(void **state)
     assert_string_equal(first[0].what, "group g39 is stalled");
     assert_string_equal(first[1].what, "group g38 is falling behind");
     assert_string_equal(first[8].what, "other groups with problems: 2");
-    assert_string_equal(first[9].what, "30 idle groups");
+    assert_int_equal(first + 9 - causes, count); /* The idle groups have no line. */
     model_unref(m);
 }
 

@@ -798,8 +798,8 @@ static void test_one_event_per_change(void **state)
     assert_true(has_event(&s, "broker 2", "down -> up"));
     assert_true(has_event(&s, "orders-0", "leader 1 -> 2"));
     assert_true(has_event(&s, "orders-0", "ISR 1 -> 1,2"));
-    assert_true(has_event(&s, "group readers", "Stable -> Empty"));
-    assert_true(has_event(&s, "group readers", "members 1 -> 0"));
+    assert_false(has_event(&s, "group readers", "Stable -> Empty"));
+    assert_true(has_event(&s, "group readers", "has no members any more (it had 1)"));
     assert_int_equal(last_event(&s)->at_ms, s.now_ms);
     assert_int_equal(s.last->events[s.last->event_count - 1].at_ms, s.now_ms - 2 * TICK_MS);
     for (int i = 0; i < MODEL_MAX_EVENTS; i++) {

@@ -335,6 +335,14 @@ def test_an_unknown_name_is_explained(node, command, error):
     assert error in start(node, *command.split()).communicate()[1]
 
 
+@pytest.mark.parametrize('command', ['topic describe zebra', 'partition describe old.v2-7', 'group describe zebra', 'broker describe 9',
+                                     'transaction describe zebra'])
+def test_an_unknown_name_has_a_json_document(node, command):
+    status, out, errors = run(node, *command.split(), '--sample', '0', '--format', 'json')
+    document = json.loads(out)
+    assert (status, document['error']) == (3, 'not_found') and document['message'] in errors
+
+
 def test_a_partition_is_described_with_its_keys_and_readers(node):
     node.command('topic', 'create', 'keyed', '1', '1')
     node.kcat('-P', '-t', 'keyed', '-K:', data=b'hot:1\nhot:2\nhot:3\ncold:4\n')

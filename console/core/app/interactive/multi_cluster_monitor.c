@@ -45,11 +45,9 @@ static void on_snapshot(void *ctx, const struct model *m)
     w->newest =
         (struct health_summary){.verdict = model_evaluate_health(m), .taken_ms = m->taken_ms};
     w->newest.awaits_services = m->awaits_services;
-    const struct model_cause *top =
-        ARRAY_FIND(c, causes, count, c->reason != MODEL_REASON_GROUP_IDLE);
-    if (top != NULL) {
+    if (count > 0) {
         snprintf(w->newest.top_problem, sizeof w->newest.top_problem, "%.*s",
-                 (int)sizeof w->newest.top_problem - 1, top->what);
+                 (int)sizeof w->newest.top_problem - 1, causes[0].what);
     }
 }
 

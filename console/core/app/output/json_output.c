@@ -226,6 +226,14 @@ void json_print_listing(json_t *document, const struct field_table *fields, cons
     json_text_print_new(document, to);
 }
 
+void json_print_missing(bool is_certain, const char *message, FILE *to)
+{
+    json_t *o = json_object();
+    change_file_set(o, "error", json_text_encode(is_certain ? "not_found" : "unknown"));
+    change_file_set(o, "message", json_text_encode(message));
+    json_text_print_new(o, to);
+}
+
 void json_print_check(const struct model *m, enum model_health health, const char *summary,
                       FILE *to)
 {

@@ -29,6 +29,8 @@ void json_print(const struct model *m, const struct view_target *target, const s
 /* Also releases `document`, whose rows have `fields` unless that is NULL. */
 void json_print_listing(struct json_t *document, const struct field_table *fields,
                         const struct gaps *gaps, FILE *to);
+/* Prints why the named object cannot be described. It may exist unless `is_certain` is set. */
+void json_print_missing(bool is_certain, const char *message, FILE *to);
 /* Prints the result of cluster check. */
 void json_print_check(const struct model *m, enum model_health health, const char *summary,
                       FILE *to);

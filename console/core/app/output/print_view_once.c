@@ -129,7 +129,11 @@ static int print_snapshot(const struct options *o, const struct model *m,
     struct err_text text;
     const struct view_ops *ops = target->ops;
     /* Events outlive their object. */
-    if (ops->source != SOURCE_HISTORY && !command_target_exists(target, m, &text)) {
+    enum err e = ops->source == SOURCE_HISTORY ? ERR_NONE : command_target_check(target, m, &text);
+    if (e != ERR_NONE) {
+        if (o->format == FORMAT_JSON) {
+            json_print_missing(e == ERR_NOT_FOUND, text.text, stdout);
+        }
         PRINT_ERROR("%s", TEXT_SAFE(text.text));
         return 3;
     }

@@ -168,13 +168,17 @@ static void read_client_failures(struct model *draft, struct model_broker *b,
     }
 }
 
-static void find_blocked_dirs(struct model *draft, struct model_broker *b,
-                              const struct describe_statistics_response_broker *from)
+void apply_blocked_dirs(struct model *draft, struct model_broker *b,
+                        const struct describe_statistics_response *r)
 {
+    const struct describe_statistics_response_broker *from = r->broker;
     struct broker_status *s = broker_status_set(draft, b);
     s->full_dir = NULL;
     s->hung_dir = NULL;
+    s->reported_blocked_dirs = 0;
     FOR_EACH(d, from->log_dirs.items, MIN(from->log_dirs.count, BROKER_MAX_DIRS)) {
+        s->reported_blocked_dirs |= (uint64_t)(d->is_hung || d->is_full)
+                                    << (d - from->log_dirs.items);
         if (d->is_hung && s->hung_dir == NULL) {
             s->hung_dir = wire_str_dup(&draft->arena, d->path);
         }
@@ -220,7 +224,10 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
             /* No poll saw the restart, because the requests waited for a new connection. */
             int64_t started_ms = now_ms - sample.uptime_ms;
             int64_t down_ms = MAX(1, MIN(started_ms - s->read_ms, PAUSE_LIMIT_MS / 2));
-            broker_pauses_add(broker_pauses_set(draft, b), started_ms, down_ms)->is_outage = true;
+            struct broker_pause *outage =
+                broker_pauses_add(broker_pauses_set(draft, b), started_ms, down_ms);
+            outage->is_outage = true;
+            outage->was_planned = broker_pauses_of(b)->is_planned;
         }
         s->counters = arena_alloc(&draft->arena, sizeof *s->counters);
         s->counters->incarnation = r->incarnation;
@@ -241,7 +248,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     read_pauses(draft, b, r, now_ms);
     read_client_failures(draft, b, r->broker, now_ms);
     read_history_status(draft, s, r->broker);
-    find_blocked_dirs(draft, b, r->broker);
+    apply_blocked_dirs(draft, b, r);
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);
     measure_syncs(draft, b, r, now_ms);

@@ -12,6 +12,9 @@ struct model_broker;
 /* Updates the broker's status (broker_status.h) from r->broker, which must not be NULL. */
 void apply_broker_statistics(struct model *draft, struct model_broker *b,
                              const struct describe_statistics_response *r, int64_t now_ms);
+/* Updates only which of its log directories are full or hung. */
+void apply_blocked_dirs(struct model *draft, struct model_broker *b,
+                        const struct describe_statistics_response *r);
 /* Replaces the conditions that a broker or controller reports with those of r->broker, which must
  * not be NULL. A certificate counts only if it expires before the Unix time `expires_before_ms`. */
 void apply_node_conditions(struct model *draft, int32_t node,

@@ -9,6 +9,7 @@
 #include "console/core/poller/responses/responses.h"
 #include "console/core/poller/responses/tiering.h"
 #include "console/core/poller/responses/untrusted.h"
+#include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/snapshot/state_topics.h"
@@ -422,7 +423,8 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
     return to;
 }
 
-static void read_replica_sizes(struct model *draft, int32_t broker,
+/* `dir_number` is 0 if the response does not list all directories. */
+static void read_replica_sizes(struct model *draft, int32_t broker, int dir_number,
                                const struct describe_log_dirs_response_result *dir, int64_t now_ms)
 {
     FOR_EACH_ITEM(t, dir->topics) {
@@ -432,6 +434,9 @@ static void read_replica_sizes(struct model *draft, int32_t broker,
             struct model_replica *replica = p == NULL ? NULL : model_find_replica(p, broker);
             if (replica != NULL && from->partition_size >= 0 && !from->is_future_key) {
                 replica->size_bytes = from->partition_size;
+                if (dir_number > 0 && dir_number <= BROKER_MAX_DIRS) {
+                    replica->dir_number = (uint8_t)dir_number;
+                }
                 if (replica->adding) {
                     model_set_replica_progress(draft, replica)->size_ms = now_ms;
                 }
@@ -463,7 +468,7 @@ void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_l
         }
         if (from->error_code == KAFKA_NONE) {
             apply_dir_numbers(draft, d, from->numbers);
-            read_replica_sizes(draft, broker, from, now_ms);
+            read_replica_sizes(draft, broker, b->dir_count, from, now_ms);
         }
     }
     if (!denied) {
@@ -497,6 +502,6 @@ void apply_replica_sizes(struct model *draft, int32_t broker,
                          const struct describe_log_dirs_response *r, int64_t now_ms)
 {
     FOR_EACH_ITEM(dir, r->results) {
-        read_replica_sizes(draft, broker, dir, now_ms);
+        read_replica_sizes(draft, broker, 0, dir, now_ms);
     }
 }

@@ -8,6 +8,7 @@
 #include "console/core/poller/responses/responses.h"
 #include "console/core/poller/responses/tiering.h"
 #include "console/core/poller/responses/untrusted.h"
+#include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/shared_topics.h"
@@ -19,6 +20,7 @@ static void read_size(const struct statistics_page *page, struct model_replica *
                       const struct describe_statistics_response_partition *from)
 {
     struct model_broker *b = page->broker;
+    r->dir_number = (uint8_t)((uint16_t)from->log_dir < BROKER_MAX_DIRS ? from->log_dir + 1 : 0);
     if (from->size_bytes < 0) {
         return;
     }

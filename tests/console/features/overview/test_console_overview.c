@@ -391,12 +391,41 @@ static void test_flows_show_the_busiest_writer_and_the_furthest_reader(UNUSED vo
     }
 }
 
+static void test_a_status_and_a_remedy_come_before_bars(UNUSED void **state)
+{
+    struct model *m = with_stalled_groups();
+    m->brokers[2].alive = true;
+    m->brokers[2].fenced = false;
+    FOR_EACH_MUTABLE(b, m->brokers, m->broker_count) {
+        b->dir_count = 0;
+    }
+    FOR_EACH_PARTITION(p, m) {
+        struct model_partition *repaired = model_find_partition(m, p->topic->name, p->partition);
+        repaired->leader = p->replicas[0].broker;
+        FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
+            r->in_sync = true;
+            r->offline = false;
+        }
+    }
+    m->quorum.node_count = 0;
+    show(m);
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    assert_true(model_causes(ui.model, causes) > 1);
+    assert_int_equal(causes[0].severity, MODEL_HEALTH_OK);
+    assert_true(shows(strrchr(causes[0].remedy, ' ')));
+    assert_true(shows(text_is_utf8() ? "\u2192 " : "-> "));
+    show(with_flows());
+    keys("/'topic events'\n");
+    assert_true(shows(" status"));
+}
+
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_problems_stay_while_notices_scroll, start, stop),
         cmocka_unit_test_setup_teardown(test_a_notice_takes_one_row_and_keeps_the_end_of_its_name,
                                         start, stop),
+        cmocka_unit_test_setup_teardown(test_a_status_and_a_remedy_come_before_bars, start, stop),
         cmocka_unit_test_setup_teardown(test_only_a_hot_partition_has_a_line, start, stop),
         cmocka_unit_test_setup_teardown(test_a_title_loses_the_shared_prefix_of_its_name, start,
                                         stop),
