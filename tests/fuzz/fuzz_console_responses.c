@@ -92,6 +92,8 @@ static const struct sample {
      .numbers = {1, 1}},
     {" partition partition_index partitions slot client_slot ", .numbers = {0, 1}},
     {" pattern_type operation permission_type default_access ", .numbers = {3, 3}},
+    {" authorized_operations cluster_authorized_operations topic_authorized_operations ",
+     .numbers = {INT16_MAX, INT16_MAX}},
     {" principal ", .texts = {"User:t0"}},
     {" acls.host ", .texts = {"*"}},
     {" values.key quotas.key ", .texts = {"producer_byte_rate"}},

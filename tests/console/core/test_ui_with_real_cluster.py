@@ -131,10 +131,9 @@ class ThreeBrokers(unittest.TestCase):
 
         terminal.keys('Enter')
         terminal.expect_gone('Press any key to close')
+        terminal.expect_gone('e elect')
         terminal.keys('e')
-        terminal.expect('Nothing to do: broker %d is the preferred leader' % preferred)
-        terminal.keys('y')
-        terminal.expect('nothing was changed')
+        terminal.expect('already on the preferred leader')
         self.assertEqual(self.row()['leader_epoch'], before['leader_epoch'] + 1)
 
     @pytest.mark.slow

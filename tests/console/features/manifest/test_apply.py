@@ -282,8 +282,8 @@ class Rights(Case):
         self.export(*self.as_ann, status=3)
         before = self.export(*self.as_ann, '--prefix', 'a.')
         new = {'topics': [{'name': 'a.2'}]}
-        self.assertIn('requires Delete', self.apply(new, '--prune', *CONFIRM, *self.as_ann, status=1))
-        self.assertIn('requires Alter', self.apply({**new, 'acls': [acl('x', 'Read', 'topic:a.2')]}, *self.as_ann, status=1))
+        self.assertIn('lacks Delete on topic a.1', self.apply(new, '--prune', *CONFIRM, *self.as_ann, status=1))
+        self.assertIn('lacks Alter on the cluster', self.apply({**new, 'acls': [acl('x', 'Read', 'topic:a.2')]}, *self.as_ann, status=1))
         self.assertEqual(self.export('--prefix', 'a.'), before)
 
     def test_the_operator_keeps_its_rights_until_the_end(self):

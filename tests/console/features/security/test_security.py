@@ -201,7 +201,7 @@ class Acls(Case):
         for line in 'acl delete operator', 'acl create --deny * describe cluster host=127.0.0.0/8':
             self.assertIn('lock yourself out', run(line, 'operator', status=1))
         self.assertNotIn('lock', run('acl create viewer describe cluster', 'operator'))
-        self.assertIn('require Alter', run('acl create viewer all cluster', 'viewer', status=1))
+        self.assertIn('lacks Alter on the cluster', run('acl create viewer all cluster', 'viewer', status=1))
         self.assertEqual({user['quotas'] for user in data('user list', user='viewer')}, {None})
         self.assertIn('ACLs are hidden', run('acl list', 'bob', status=3))
         self.assertEqual(data('acl check bob read topic:orders', user='bob', status=3)['outcome'], 'unknown')
