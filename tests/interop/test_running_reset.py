@@ -116,6 +116,7 @@ def test_another_coordinator_needs_a_stop(software, tmp_path):
     """The console asks the coordinator, because the cluster's other broker could pause a group."""
     cluster = Cluster(2, *SETTINGS, controllers=1)
     cluster.broker(2).software = KAFKA if software == 'kafka' else older_release()
+    cluster.broker(1).format()  # With the cluster id that Kafka gets too.
     cluster.start()
     with cluster.broker(1).connect() as conn:
         topic = {'Name': '__consumer_offsets', 'NumPartitions': -1, 'ReplicationFactor': -1}

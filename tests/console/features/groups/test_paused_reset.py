@@ -150,3 +150,15 @@ def test_a_consumer_without_membership_must_stop(node):
         assert 'Reset: 1 offset' in process.stdout.read()
     (group,) = json.loads(node.command('group', 'describe', 'g', '--sample', '0', '--format', 'json'))
     assert group['offsets'][0]['committed'] == 3
+
+
+@pytest.mark.slow
+@pytest.mark.needs('tmux')
+def test_the_screen_asks_for_the_name(node, member):
+    terminal = node.terminal(columns=80, rows=24)
+    terminal.expect('orders')
+    terminal.keys(':group reset g 3', 'Enter')
+    terminal.expect('Press y, then type the name')
+    terminal.keys('y', 'g', 'Enter')
+    terminal.expect('Reset: 1 offset of group g')
+    member.await_starts(12, 3)
