@@ -90,7 +90,7 @@ def test_create_alter_undo_delete_and_undelete_a_topic(cluster, press):
     press(('a', 'Actions'), ('delete the', '1-1 of 1'), ('Enter', 'Press y'), ('y', 'Type notes'), ('notes', 'typed +notes'),
           ('Enter', '^Done'))
     wait_for('the deletion', lambda: 'notes' not in replicas(cluster))
-    press(('a', 'undelete'), ('undel', '1-1 of 1'), ('Enter', '^ notes'), ('Down', ':topic undelete notes'), *CONFIRM)
+    press(('a', 'Actions'), ('undel', '1-1 of 1'), ('Enter', '^ notes'), ('Down', ':topic undelete notes'), *CONFIRM)
     cluster.wait_in_sync('notes', 2, replicas=3)
     assert cluster.kcat('-C', '-e', '-t', 'notes') == RECORDS
 
