@@ -162,19 +162,20 @@ static void find_suggestions(const struct grammar *g, enum command_where where,
 bool command_suggestions_explain(const struct grammar *g, enum command_where where,
                                  const char *const words[], int count, struct err_text *text)
 {
-    const char *noun = command_noun_named(g, words[0]) == NULL ? NULL : words[0];
+    const char *noun = words[0];
+    bool has_noun = command_noun_named(g, noun) != NULL;
     char message[TEXT_MAX] = "";
     char suggestions[TEXT_MAX] = "";
-    if (noun != NULL && count == 1) {
+    if (has_noun && count == 1) {
         text_add(message, "%s needs a verb", noun);
     } else {
-        text_add(message, "unknown command %.60s%s%.60s", words[0], noun == NULL ? "" : " ",
-                 noun == NULL ? "" : words[1]);
+        text_add(message, "unknown command %.60s%s%.60s", words[0], has_noun ? " " : "",
+                 has_noun ? words[1] : "");
         find_suggestions(g, where, words, count, suggestions);
     }
     if (suggestions[0] != '\0') {
         text_add(message, "; did you mean %s?", suggestions);
-    } else if (noun == NULL) {
+    } else if (!has_noun) {
         text_add(message, where == COMMAND_IN_SHELL ? "; see --help" : "; press ? for a list");
     } else {
         const char *separator = "; choose ";
