@@ -92,16 +92,20 @@ static bool may_settle(const struct model *m, const struct model_broker *b, stru
 }
 
 /* Judges a fenced broker that fetches metadata, and whose stop the console has not confirmed. */
-static enum broker_step judge_unconfirmed(const struct model *m, const struct restart_watch *w)
+static enum broker_step judge_unconfirmed(const struct model *m, const struct model_broker *b)
 {
+    const struct restart_watch *w = broker_status_of(b)->restart_watch;
     if (!w->has_served) {
         return BROKER_STEP_NOT_SERVING;
     }
+    if (!w->has_refused) {
+        return BROKER_STEP_NONE;
+    }
     /* A Barnabas node can return before its missing fetches show, and would have announced a stop.
-     * Apache Kafka closes its port first, and takes longer than that to start. */
-    return !w->has_refused  ? BROKER_STEP_NONE
-           : has_history(m) ? BROKER_STEP_STARTING
-                            : BROKER_STEP_STOPPING;
+     * A stopping Apache Kafka closes its port long before it exits, but only once it is fenced: a
+     * broker that failed while it was still listed has crashed. */
+    return has_history(m) || broker_pauses_of(b)->is_abrupt ? BROKER_STEP_STARTING
+                                                            : BROKER_STEP_STOPPING;
 }
 
 /* Judges a broker that is fenced, missing or unresponsive. */
@@ -131,7 +135,7 @@ static enum broker_step judge_absent(const struct model *m, const struct model_b
     if (s->restart_step == BROKER_STEP_STOPPING && fetching != FETCHING_STOPPED) {
         return BROKER_STEP_STOPPING;
     }
-    return fetching == FETCHING_ACTIVE && !b->alive && !answers ? judge_unconfirmed(m, w)
+    return fetching == FETCHING_ACTIVE && !b->alive && !answers ? judge_unconfirmed(m, b)
                                                                 : BROKER_STEP_NONE;
 }
 
