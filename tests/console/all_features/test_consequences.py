@@ -247,7 +247,8 @@ def test_offsets(node):
 
     node.fill('read')
     for line in 'reset read-readers latest', 'reset read-readers 2', 'delete read-readers --confirm read-readers':
-        assert node.conn.commit_offsets('read-readers', 'read', {0: 5}) == {0: 0}
+        with node.cluster.broker(1).connect() as conn:  # A reset is refused while a committer without membership is connected.
+            assert conn.commit_offsets('read-readers', 'read', {0: 5}) == {0: 0}
         figures = node.run('group ' + line)['consequences']
         assert figures == dict(skipped_records=max(35 - backlog('end'), 0), repeated_records=max(backlog('beginning') - 35, 0))
 

@@ -70,7 +70,8 @@ class AdminTest(unittest.TestCase):
         return by_partition(response, 'CommittedOffset')
 
     def commit(self, group, topic, partition, offset):
-        self.assertEqual(self.conn.commit_offsets(group, topic, {partition: offset}), {partition: 0})
+        with self.cluster.broker(1).connect() as conn:  # A reset is refused while a committer without membership is connected.
+            self.assertEqual(conn.commit_offsets(group, topic, {partition: offset}), {partition: 0})
 
     def setting(self, noun, name, key):
         return next(row['value'] for row in self.json(noun, 'describe', '--config', name) if row['name'] == key)
