@@ -181,6 +181,29 @@ enum kafka_error subscriptions_update(struct group *group, const struct string_s
     return KAFKA_NONE;
 }
 
+enum kafka_error subscriptions_require(struct group *group, const struct string_set *names)
+{
+    const struct groups *service = group->shard->service;
+    struct update update = {.group = group, .batch = batch_of(group)};
+    for (const struct string_set_entry *next = names->entries; next != NULL;) {
+        struct wire_str name = string_set_next(&next);
+        if (subscription_store_find(group, name) != NULL) {
+            continue;
+        }
+        if (!admit_entry(&update, name, true)) {
+            coordinator_batch_discard(&update.batch);
+            return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+        }
+        struct group_subscription_value value =
+            first_entry(service, group, name, groups_find_topic(service, name));
+        subscription_store_write(&update.batch, wire_str(group->id), name, &value);
+        if (coordinator_batch_is_full(&update.batch)) {
+            RETURN_IF_ERROR(coordinator_append(&update.batch));
+        }
+    }
+    return coordinator_append(&update.batch);
+}
+
 void subscriptions_end_run(struct group *group)
 {
     HASH_FOREACH(entry, group->subscriptions.entries) {
@@ -207,20 +230,37 @@ void subscriptions_note_commit(struct coordinator_batch *batch, const struct gro
     }
 }
 
+/* Returns false if the entry needs no change. */
+static bool write_last_commit(struct coordinator_batch *batch, const struct group *group,
+                              struct wire_str name, int64_t commit_ms,
+                              struct group_subscription_value *value)
+{
+    const struct subscription *entry = subscription_store_find(group, name);
+    if (name.size <= 0 || name.data[0] == HELD_ALIAS_PREFIX ||
+        (entry != NULL && entry->stored.last_commit_ms >= commit_ms)) {
+        return false;
+    }
+    *value = entry != NULL ? entry->stored : first_entry(group->shard->service, group, name, NULL);
+    value->last_commit_ms = commit_ms;
+    subscription_store_write(batch, wire_str(group->id), name, value);
+    return true;
+}
+
 void subscriptions_note_deleted_topic(struct coordinator_batch *batch, struct group *group,
                                       struct wire_str name, const struct committed_offset *offset)
 {
-    const struct subscription *entry = subscription_store_find(group, name);
-    int64_t commit_ms = offset_latest_value(offset)->commit_timestamp_ms;
-    if (name.size <= 0 || name.data[0] == HELD_ALIAS_PREFIX ||
-        (entry != NULL && entry->stored.last_commit_ms >= commit_ms)) {
-        return;
+    struct group_subscription_value value;
+    if (write_last_commit(batch, group, name, offset_latest_value(offset)->commit_timestamp_ms,
+                          &value)) {
+        subscription_store_apply(group, name, &value);
     }
-    struct group_subscription_value value =
-        entry != NULL ? entry->stored : first_entry(group->shard->service, group, name, NULL);
-    value.last_commit_ms = commit_ms;
-    subscription_store_write(batch, wire_str(group->id), name, &value);
-    subscription_store_apply(group, name, &value);
+}
+
+void subscriptions_note_renamed_topic(struct coordinator_batch *batch, const struct group *group,
+                                      struct wire_str name, int64_t commit_ms)
+{
+    struct group_subscription_value value;
+    (void)write_last_commit(batch, group, name, commit_ms, &value);
 }
 
 void subscriptions_forget_births(struct coordinator_batch *batch, const struct group *group,

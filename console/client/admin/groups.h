@@ -23,10 +23,13 @@ enum admin_group_protocol { ADMIN_CLASSIC_GROUP, ADMIN_CONSUMER_GROUP, ADMIN_STR
 struct admin_group {
     struct admin_result result; /* Its only entry has the group's error. */
     int member_count;
+    int32_t authorized_operations; /* Only the second function sets it. Negative if unknown. */
 };
 
 const struct admin_group *admin_describe_group(struct admin admin, const char *group,
                                                enum admin_group_protocol protocol);
+/* Works for a group of any protocol, and for one that does not exist. */
+const struct admin_group *admin_describe_group_operations(struct admin admin, const char *group);
 const struct admin_result *admin_delete_group(struct admin admin, const char *group);
 
 struct admin_member {
@@ -40,10 +43,10 @@ const struct admin_result *admin_remove_members(struct admin admin, const char *
 
 /* Sets the `offset` and `metadata` of an entry for each partition that has a committed offset. */
 const struct admin_result *admin_fetch_offsets(struct admin admin, const char *group);
-/* Does the same for one partition. Where the coordinator can, it returns UNSTABLE_OFFSET_COMMIT
- * while an open transaction has a commit for it (KIP-447). */
-const struct admin_result *admin_fetch_stable_offset(struct admin admin, const char *group,
-                                                     const char *topic, int32_t partition);
+/* Does the same for these partitions. Where the coordinator can, it returns UNSTABLE_OFFSET_COMMIT
+ * for one in which an open transaction has a commit (KIP-447). */
+const struct admin_result *admin_fetch_stable_offsets(struct admin admin, const char *group,
+                                                      struct admin_partitions partitions);
 /* Commits each `offset`, which a group with members refuses. `topic_id` may be NULL or zero.
  * Otherwise it is that of all the partitions, and from Kafka 4.2 on keeps the offsets from a new
  * topic of the same name. */

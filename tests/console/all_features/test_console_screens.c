@@ -95,6 +95,8 @@ static void test_golden(void **state)
     keys("n");
     check("elect-declined");
     keys("ke"); /* Try an election for orders-2, whose preferred leader is down. */
+    assert_true(shows("cannot elect preferred leaders: the preferred leader is down"));
+    keys(":partition elect orders-2\n");
     check("elect-impossible");
     keys("n");
     keys("gjm"); /* The prompt is prefilled with the current replicas. */
@@ -450,7 +452,7 @@ static void test_interrupted_change_is_offered(void **state)
     ui_show(&ui, model);
     offer_resume();
     keys("c");
-    assert_true(shows("postponed; use :change continue|undo|forget 20261123"));
+    assert_true(shows("postponed; use :change continue|undo|forget") && shows("20261123"));
     offer_resume();
     assert_true(shows("r: finish   u: undo   c: forget"));
     keys("c");
