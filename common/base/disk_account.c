@@ -17,6 +17,9 @@ double disk_account_used_percent(const struct disk_account *account)
     return percent < 0 ? 0 : MIN(percent, 100);
 }
 
+/* Besides the promised space and the metadata's reserve of 16 MiB, a move must leave 5 % of the
+ * disk, either free or reclaimable. A restore must leave 6 % and a further 16 MiB, all of it free,
+ * so that no reclaimable data is erased. Producers may still use promised space. */
 double disk_account_spare_bytes(const struct disk_account *account, enum disk_work work,
                                 int percent)
 {

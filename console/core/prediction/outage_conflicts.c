@@ -6,6 +6,8 @@
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/healing.h"
 
+/* A broker in maintenance counts, because it may be stopped at any moment. Only a restart that
+ * includes that broker ignores its maintenance. */
 static bool is_marked(const struct model *m, const struct outage_marks *marks, int32_t node)
 {
     return planned_outage_find(m, node) != NULL ||
@@ -53,6 +55,10 @@ static struct outage_conflict find_in_partition(const struct model_partition *p,
     return conclude(m, &tally, MIN(min_isr, model_min_isr_cap(p)), p);
 }
 
+/* A node that the cluster can spare too, such as one in the marked node's rack, has no conflict.
+ * `broker evacuate` needs no check, because it stops nothing. `quorum remove-voter` is refused if
+ * the remaining voters need a marked one. With --allow-outage, a restart still waits while the
+ * marked node is actually down. */
 struct outage_conflict outage_conflict_find(const struct model *m, int32_t node,
                                             struct outage_marks marks)
 {

@@ -76,7 +76,8 @@ int32_t *planned_outage_split_nodes(struct arena *arena, const char *list, int32
     return ids;
 }
 
-/* The name is the key and the value of the controller's row, with a space between them. */
+/* The name is the key and the value of the controller's row, with a space between them. `quota
+ * list` and `cluster export` omit the quotas that are marks, but kafka-configs.sh shows them. */
 const char *planned_outage_encode(const struct planned_outage *mark, struct arena *arena)
 {
     struct stored_planned_outage value = {.since_ms = mark->since_ms,

@@ -49,6 +49,8 @@ static enum err set_up_hosts(const struct options *o, const struct cluster_layou
     return done_count == layout->node_count ? ERR_NONE : ERR_IO;
 }
 
+/* The wait is for the current revocation list. New certificates come with a new list, so it covers
+ * them, but not other settings. --node-timeout limits each run of the command, and that wait. */
 enum err cluster_rollout_run(const struct options *o, struct cluster_dir *dir,
                              const struct file_context *context)
 {
