@@ -106,6 +106,8 @@ static bool is_supported(int fd)
            access("/proc/self/io", F_OK) == 0;
 }
 
+/* GNU tar very rarely fails to open a segment during this lease, with "Resource temporarily
+ * unavailable", and must be run again. cp and rsync are not affected. */
 static bool is_only_handle(int fd)
 {
     /* An open() during the lease sends a signal. Unlike SIGIO, SIGURG is ignored by default. */

@@ -33,6 +33,8 @@ static void mark_unconfirmed(void *is_unconfirmed, enum kafka_error error UNUSED
     *(bool *)is_unconfirmed = true;
 }
 
+/* Like a commit, an OffsetFetch waits for a failed follower to leave the ISR. While a silent host
+ * keeps __consumer_offsets below its minimum, each takes two to four seconds. */
 void offset_confirmation_await(struct coordinator_call *call, struct coordinator_shard *shard,
                                int32_t index)
 {

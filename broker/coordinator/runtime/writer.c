@@ -348,6 +348,9 @@ static void count_waits(struct coordinator *coordinator, int change)
     }
 }
 
+/* While eight or more requests wait for a slow partition of __consumer_offsets, this broker's other
+ * commits take up to 25 ms longer. group.coordinator.append.linger.ms=0 and a restart avoid
+ * that. */
 struct coordinator_batch *coordinator_shared_batch(struct coordinator_shard *shard, size_t bytes)
 {
     struct coordinator *coordinator = shard->coordinator;
@@ -376,6 +379,8 @@ struct coordinator_batch *coordinator_shared_batch(struct coordinator_shard *sha
     return &shard->shared->batch;
 }
 
+/* A tenant that floods the transaction coordinator, or lists everything without a pause, adds a few
+ * milliseconds to other clients' worst latencies, unless it has a request quota. */
 enum kafka_error coordinator_append(struct coordinator_batch *batch)
 {
     enum kafka_error error = KAFKA_NONE;

@@ -123,6 +123,8 @@ DEFINE_ORDER(compare_rights, struct right, COMPARE(b->type, a->type),
              COMPARE(creates_topic(a), creates_topic(b)), strcmp(a->name, b->name),
              COMPARE(a->operation, b->operation))
 
+/* For a transaction or a token, the console can usually tell a missing right only if the user may
+ * list the ACLs. Otherwise it sends the change, and the broker decides. */
 void rights_check_start(struct rights_check *check, struct admin_client *client,
                         const struct action_plan *plan,
                         void (*done)(void *ctx, const char *refusal), void *ctx)

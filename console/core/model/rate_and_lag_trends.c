@@ -678,6 +678,8 @@ static void update_reasons(struct model *draft)
     }
 }
 
+/* The `trend` column shows up to the last eight minutes, with a separate scale for each row. That
+ * of a group counts the records that have waited for longer than one commit interval. */
 void trends_update(struct trends *h, struct model *draft)
 {
     ASSERT(!draft->frozen && draft->derived);

@@ -37,7 +37,10 @@ static bool needs_single_fetches(const struct poll *p, int32_t broker)
     return version >= 0 && version < FIRST_FETCH_OF_MANY_GROUPS;
 }
 
-/* Returns an OffsetFetch for all offsets of one group, in a version that has no list of groups. */
+/* Returns an OffsetFetch for all offsets of one group, in a version that has no list of groups.
+ *
+ * Kafka 2.8, Redpanda 24.3 and MSK Serverless have only such versions. With more than about 40
+ * groups, those that are not on screen are then refreshed in turns. */
 static struct call *new_single_fetch(struct poll *p, int32_t broker, const char *group,
                                      void (*handler)(struct call *c, const void *response))
 {

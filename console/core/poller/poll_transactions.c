@@ -96,6 +96,8 @@ static bool may_have_transaction(const struct model_partition *part)
            part->stable_offset != leader->end_offset;
 }
 
+/* Kafka 2.8 and Event Hubs list no transactional ids. Redpanda and Confluent Cloud hide
+ * __transaction_state, so hanging transactions cannot be searched for there. */
 static void select_sweep(struct poll *p, struct partition_set *set)
 {
     struct transaction_poll *state = &p->transactions;

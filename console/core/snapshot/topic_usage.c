@@ -107,6 +107,9 @@ bool topic_usage_has_current_lookup(const struct model_topic *t)
            newest->end_offset_sum == topic_usage_sum_end_offsets(t);
 }
 
+/* A topic without records has only a lower bound, which Apache Kafka does not report. It starts
+ * again when a replica moves. After a restart it counts from the last segment file, or from the
+ * restart if the topic was never written. */
 struct field_value topic_usage_idle(const struct model *m, const struct model_topic *t)
 {
     if (ARRAY_ANY(p, t->partitions, model_active_count(t), p->rate_milli > 0)) {

@@ -376,6 +376,7 @@ static enum filter_result compare_text(struct term *term, enum field_unit unit,
     return result_of((is_equal || str_equal(value.text, term->text)) == (term->orders == EQUAL));
 }
 
+/* A lower bound such as ">=120" matches only if every larger value would. */
 static enum filter_result compare_value(const struct table *t, struct term *term,
                                         const struct row *row)
 {

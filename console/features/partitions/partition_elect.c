@@ -54,6 +54,8 @@ static void validate(struct action_plan *plan, const struct model *m,
     }
 }
 
+/* Redpanda cannot elect leaders. A service that hides its reassignments allows neither an unclean
+ * election nor a move of replicas. */
 static bool plan_election(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m, struct err_text *text)
 {

@@ -374,6 +374,8 @@ static void warn_uneven_leaders(struct action_plan *plan, const struct model *m)
     }
 }
 
+/* MSK Serverless, Confluent Cloud and Event Hubs report no sizes, so `cluster rebalance` refuses
+ * there. */
 void rebalance_plan(struct action_plan *plan, const struct model *m, struct rebalance_goal goal,
                     bool refused)
 {

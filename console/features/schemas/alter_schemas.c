@@ -130,6 +130,8 @@ static void query(struct action_query *q, const struct action_spec *spec,
     read_state(q->data, spec->data);
 }
 
+/* Apicurio 2.3 keeps the references that a text was first registered with, so the text must change
+ * for them to change. */
 static bool plan_register(struct action_plan *plan, const struct action_spec *spec,
                           UNUSED const struct model *m, UNUSED struct err_text *text)
 {

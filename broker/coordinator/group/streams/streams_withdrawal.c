@@ -25,6 +25,7 @@ static bool needs_removal(const struct group *base UNUSED)
     return true;
 }
 
+/* The members rejoin the group, and all their tasks continue from the last commit. */
 static enum kafka_error remove_members(struct group *base)
 {
     struct modern_group *group = base->membership;

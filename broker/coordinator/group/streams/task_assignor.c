@@ -153,6 +153,8 @@ static void drain(struct heap *heap)
     heap_free(heap);
 }
 
+/* All members get the same number of active tasks, to within one, and the member that has a task's
+ * state is preferred. Each standby of a stateful task is in another process. */
 void task_assignor_run(struct task_assignment *in)
 {
     ASSERT(in->member_count > 0 && in->standby_count < in->process_count);

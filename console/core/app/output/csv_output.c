@@ -84,7 +84,10 @@ static void add_row_columns(json_t *columns, json_t *row, bool adds_nulls)
     }
 }
 
-/* Appends `value` or, if `inner` is not NULL, that field of it or of each of its elements. */
+/* Appends `value` or, if `inner` is not NULL, that field of it or of each of its elements.
+ *
+ * null is an empty cell, and an array of objects becomes its length. Control characters, such as
+ * the line breaks of a schema, become "?". */
 static void append_value(struct bytes *out, json_t *value, const char *inner)
 {
     if (json_is_array(value)) {
@@ -139,6 +142,8 @@ static void print_line(json_t *columns, const struct field_table *t, const json_
     fputs("\r\n", to);
 }
 
+/* `cluster describe` is one row. A group, a transaction or the quorum has a row for each partition,
+ * member, task, subtopology or node. */
 void csv_print(const struct view *v, const struct gaps *gaps, FILE *to)
 {
     const struct field_table *t =

@@ -78,7 +78,10 @@ static void raise_limit(struct cleanup *cleanup, enum cleanup_limit limit, int64
     }
 }
 
-/* A cleanup can be turned off by the policy or by its limits, so either stands in for the other. */
+/* A cleanup can be turned off by the policy or by its limits, so either stands in for the other.
+ *
+ * Until the operator confirms, a lowered retention keeps its old value, a change between delete and
+ * compact gives an empty policy, and a second policy is not added. */
 struct cleanup cleanup_choose(const struct cleanup *current, const struct cleanup *wanted,
                               const struct mirror_settings *refused)
 {

@@ -23,6 +23,8 @@ static struct mirror_finding *add_finding(struct comparison *c, enum mirror_find
     return finding;
 }
 
+/* The size cannot tell a truncation from expiry for a compacted or tiered copy, or without Describe
+ * on the destination cluster. Only an empty copy is then reported. */
 bool mirror_compare_starts(const struct mirror_start_facts *starts, int64_t copied_end,
                            const struct mirror_settings_comparison *settings)
 {

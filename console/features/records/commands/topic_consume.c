@@ -204,7 +204,9 @@ static bool has_commit_failed(const struct consume *c)
 }
 
 /* Standard output must have been flushed. If that failed, the group is to read the records again.
- */
+ *
+ * If the output omits uncommitted records, a read with --as-group ends before an open transaction,
+ * and the next read continues there. */
 static void commit(struct consume *c)
 {
     if (c->given->group != NULL && c->write_errno == 0 && !has_commit_failed(c)) {
