@@ -125,7 +125,7 @@ void rights_format_refusal(const struct right *first, int other_count, char out[
         [ACL_TRANSACTIONAL_ID] = {"transactional id", KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED},
         [ACL_USER] = {"user", KAFKA_DELEGATION_TOKEN_AUTHORIZATION_FAILED}};
     text_format(out, "Not authorized: this user lacks %s on %s",
-                acl_operation_name(first->operation), types[first->type].noun);
+                acl_operation_name((int)first->operation), types[first->type].noun);
     if (first->type != ACL_CLUSTER) {
         text_add(out, " %.250s", TEXT_SAFE(first->name));
     }
