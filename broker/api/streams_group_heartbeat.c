@@ -111,7 +111,8 @@ static void create_topic(struct request *request, const struct missing_internal_
     topic_creator_create(request->api->topic_creator, &creation);
 }
 
-/* Returns how many of the topics this heartbeat covers. Later heartbeats create the others. */
+/* Returns how many of the topics this heartbeat covers, which is at most 100
+ * (AUTO_CREATE_TOPICS_MAX). Later heartbeats create the others. */
 static int32_t max_creations(const struct missing_internal_topic *topics, int32_t count)
 {
     int64_t partitions = 0;

@@ -162,8 +162,8 @@ void throttling_charge(struct request *request, enum quota_kind kind, double tok
 /* Returns true, and throttles the client, if the quota is in debt or an earlier request waits for
  * it. Without that order, one connection could take the whole quota.
  *
- * An overdrawn request quota holds all requests back, but for at most 10 seconds, so that one slow
- * request cannot end a consumer's session. */
+ * An overdrawn request quota holds all requests back, but for at most CPU_DEBT_MAX_SECONDS, so that
+ * one slow request cannot end a consumer's session. */
 static bool waits_for(struct request *request, enum quota_kind kind, struct quota_bucket *bucket)
 {
     if (bucket == NULL) {
@@ -238,8 +238,6 @@ int32_t throttling_fetch_allowance(struct request *request)
     return bytes < INT32_MAX ? (int32_t)bytes : INT32_MAX;
 }
 
-/* Beyond the quota, topic changes fail with THROTTLING_QUOTA_EXCEEDED, which the Java client
- * retries. Clients from before Kafka 2.7 are only delayed. */
 bool throttling_admit_mutation(struct request *request, int32_t partitions)
 {
     int16_t key = request->header.api_key;

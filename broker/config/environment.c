@@ -50,9 +50,9 @@ static bool has_other_purpose(const char *variable)
     return found;
 }
 
-/* One underscore stands for '.', two for '_' and three for '-'. Of Bitnami's variables, only those
- * with KAFKA_CFG_ are read here. Its variables for TLS and users, and those of wurstmeister's
- * image, need conf/container/run.sh. */
+/* One underscore stands for '.', two for '_' and three for '-'. Of Bitnami's variables, only
+ * KAFKA_CFG_* and KAFKA_KRAFT_CLUSTER_ID are read here. Its variables for TLS and users, and those
+ * of wurstmeister's image, need conf/container/run.sh. */
 static const char *setting_name_of(const char *variable, struct arena *arena)
 {
     if (strcmp(variable, "KAFKA_KRAFT_CLUSTER_ID") == 0) {

@@ -247,9 +247,8 @@ bool authentication_is_blocked(const struct conn *conn, struct err_text *why)
     return true;
 }
 
-/* A connection is closed when its PLAIN password is removed, when a rotation drops its password or
- * certificate, or when its user's last SCRAM credential is deleted. The nodes' own user is exempt
- * from the last case, so that an operator can create it again. */
+/* Returns true if the connection must close: its password was rotated or removed, its user is
+ * blocked, or it logged in before the claim for groups was set. */
 bool authentication_is_revoked(const struct conn *conn, const struct jaas *plain_users,
                                struct err_text *why)
 {

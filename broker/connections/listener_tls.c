@@ -67,8 +67,6 @@ enum err listener_tls_check_all(struct env *env, const struct broker_settings *s
     return load_all(env, settings, false, text);
 }
 
-/* The audit log has a line when a running node loads a changed store or revocation list, as for
- * OAuth keys and PLAIN passwords. A change while the node is stopped leaves no line. */
 enum err listener_tls_load_all(struct socket_server *server, struct err_text *text)
 {
     /* An expired certificate is only logged, because the other listeners can still serve, and a
@@ -79,7 +77,10 @@ enum err listener_tls_load_all(struct socket_server *server, struct err_text *te
 }
 
 /* The node keeps its previous stores if the new certificate is unreadable, has expired, changes the
- * distinguished name, drops an alternative name, or would be rejected by other nodes. */
+ * distinguished name, drops an alternative name, or would be rejected by other nodes.
+ *
+ * The audit log has a line when a running node loads a changed store or revocation list, as for
+ * OAuth keys and PLAIN passwords. A change while the node is stopped leaves no line. */
 void listener_tls_reload_all(struct socket_server *server)
 {
     struct channel_config listeners[TLS_LISTENERS_MAX];

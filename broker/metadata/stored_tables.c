@@ -1,3 +1,15 @@
+/* Keeps the rows of the stored tables in the metadata image.
+ *
+ * An unreadable row is kept unchanged, also in snapshots and backups. A block, maintenance, a pause
+ * or a planned outage still applies, an evacuation or an intent moves nothing, and a drained broker
+ * gets no replicas. A policy's rule, a purge and a final upload are ignored. A move is not
+ * throttled, and a cancelled one stays out of rebalances. A topic with such a replication default
+ * keeps its replicas and minimum ISR.
+ *
+ * A held topic with an unreadable row is not listed, but its data stays until a disk needs the
+ * space. A deleted backup keeps its objects, and so does a former name, although they cannot be
+ * read. After an unclean restart, the broker's replicas are not eligible leaders of an undeleted
+ * topic. A restore counts as unfinished, and without the lease no broker changes an object. */
 #include "broker/metadata/stored_tables.h"
 
 #include "broker/metadata/image_internal.h"
@@ -10,10 +22,6 @@ struct row_node {
     char text[]; /* the key and the value, each with its NUL */
 };
 
-/* With an unreadable row, a held topic is not listed, but its data stays until a disk needs the
- * space. A deleted backup keeps its objects, and so does a former name, although they cannot be
- * read. After an unclean restart, the broker's replicas are not eligible leaders of an undeleted
- * topic. A restore counts as unfinished, and without the lease no broker changes an object. */
 const struct stored_row *stored_table_find(const struct image *image, enum stored_table table,
                                            const char *key)
 {
@@ -61,11 +69,6 @@ size_t stored_table_room(const struct image *image, enum stored_table table)
     return rows_max - MIN(stored_table_count(image, table), rows_max);
 }
 
-/* An unreadable row is kept unchanged, also in snapshots and backups. A block, maintenance, a pause
- * or a planned outage still applies, an evacuation or an intent moves nothing, and a drained broker
- * gets no replicas. A policy's rule, a purge and a final upload are ignored. A move is not
- * throttled, and a cancelled one stays out of rebalances. A topic with such a replication default
- * keeps its replicas and minimum ISR. */
 size_t stored_table_count_unreadable(const struct image *image)
 {
     return ARRAY_SUM(size_t, rows, image->unreadable_rows, STORED_TABLE_COUNT, rows->count);

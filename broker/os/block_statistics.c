@@ -40,8 +40,8 @@ static bool read_device(uint64_t device, const char *name, uint64_t *numbers, in
     return read_numbers(path, numbers, count);
 }
 
-/* A disk's load also cannot be measured without /sys, under a cgroup's io.max, or while the CPUs
- * are over 90 % busy. */
+/* Returns zeroes if /sys has no counters for the device. The counters do not show the waits that a
+ * cgroup's io.max causes. */
 struct disk_counters block_statistics_read(uint64_t volume_id)
 {
     uint64_t disk[COLUMNS] = {0};

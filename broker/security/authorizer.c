@@ -88,11 +88,13 @@ bool authorizer_is_super_user(const struct authorizer *authorizer, const char *p
                      strcmp(*user, principal) == 0);
 }
 
-/* A super user is allowed. Otherwise a matching Deny ACL denies, and then a matching Allow ACL
- * allows: Read, Write, Delete and Alter include Describe, and AlterConfigs includes
- * DescribeConfigs. allow.everyone.if.no.acl.found applies only if no ACL of any principal covers
- * the resource. Super users are exempt from the denials for unknown groups, and so is ClusterAction
- * for the nodes' own users. */
+/* Returns the ACLs' outcome, from the cache if possible. A matching Deny ACL denies, and otherwise
+ * a matching Allow ACL allows: Read, Write, Delete and Alter include Describe, and AlterConfigs
+ * includes DescribeConfigs.
+ *
+ * The caller allows super users, even if their groups are unknown. It applies
+ * allow.everyone.if.no.acl.found only if no ACL of any principal covers the resource. ClusterAction
+ * of the nodes' own users is exempt from the denials for unknown groups. */
 static enum acl_outcome decide(struct authorizer *authorizer, const struct acl_action *action)
 {
     size_t principal_size = strlen(action->principal) + 1;

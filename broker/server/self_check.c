@@ -1,3 +1,5 @@
+/* A node's checks of its own health. Apache Kafka has none, so the console cannot report these
+ * conditions for its nodes. */
 #include "broker/server/self_check.h"
 
 #include "broker/env/audit.h"
@@ -532,7 +534,6 @@ static void take_sample(struct env_timer *timer)
     env_timer_set(broker->env, timer, self->now_ms + INTERVAL_MS);
 }
 
-/* Nodes of Apache Kafka report none of these conditions. */
 void self_check_start(struct broker *broker, struct process_facts (*inspect)(void *ctx),
                       struct disk_counters (*read_disk)(uint64_t volume_id))
 {

@@ -3,10 +3,6 @@
 
 enum { BACKLOG_WARNING_MS = 600000 };
 
-/* A broker with another store or prefix uploads to its own store, keeps its local segments, and
- * reports the store as failing. One without remote.log.storage.system.enable warns, deletes no
- * local records, and fails remote reads. Such reads fail with UNKNOWN_SERVER_ERROR while the store
- * is unavailable. */
 static struct tier_failure failure_of(const struct tiered_partition *partition)
 {
     if (partition->start.backoff.message != NULL) {

@@ -4,7 +4,12 @@
  * replica, and for each partition whose segments this broker must clean up. Both run in slices.
  *
  * Failure modes: the object store is checked at startup and after any failed call, until a check
- * passes. The broker keeps running meanwhile, and reports the failure in its status. */
+ * passes. The broker keeps running meanwhile, and reports the failure in its status.
+ *
+ * A broker with another store or prefix uploads to its own store, keeps its local segments, and
+ * reports the store as failing. One without remote.log.storage.system.enable warns, deletes no
+ * local records, and fails remote reads. Remote reads fail with UNKNOWN_SERVER_ERROR while the
+ * store is unavailable. */
 #include "broker/tier/tier.h"
 
 #include "broker/config/memory_plan.h"

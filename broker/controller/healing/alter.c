@@ -118,8 +118,6 @@ static void check_start(struct alteration *self, struct goal_id id, const struct
     }
 }
 
-/* Self-healing leaves offline partitions and an operator's reassignments alone, except that a drain
- * cancels a move to the drained broker. */
 static void start_goal(struct alteration *self, int32_t broker_id)
 {
     struct controller *controller = self->healing->controller;

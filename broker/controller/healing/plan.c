@@ -3,7 +3,10 @@
  *
  * A plan is due when the observations change or a goal has used up its moves, and otherwise at
  * growing intervals. Brokers are asked for the sizes of their replicas only if a goal needs a plan,
- * and a cluster without goals or metadata changes is not planned at all. */
+ * and a cluster without goals or metadata changes is not planned at all.
+ *
+ * Self-healing leaves offline partitions and an operator's reassignments alone, except that a drain
+ * cancels a move to the drained broker. */
 #include "broker/controller/brokers/cordons.h"
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/controller/topics/capacity.h"

@@ -12,7 +12,9 @@
  *   its leader, and a later round finds it again.
  * - A handover fails. It may have paused producers, so the next round starts later.
  * - The controller fails. Its successor starts a new round from the rows.
- * - A Kafka node joins. It would ignore the request, so no further leader is handed off. */
+ * - A Kafka node joins. It would ignore the request, so no further leader is handed off.
+ *
+ * A pause of self-healing does not stop an evacuation. */
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/partitions/handover.h"
 #include "broker/metadata/stored_tables.h"

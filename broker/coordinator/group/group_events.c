@@ -138,7 +138,8 @@ static void note_return(struct group *group, const struct kept_trigger *join)
     }
 }
 
-/* Departures have their own limit, because the joins that follow one must not displace it. */
+/* A group keeps its last TRIGGERS_KEPT departures, and as many other triggers. Departures have
+ * their own limit, because the joins that follow one must not displace it. */
 static void make_room(struct group *group, bool is_departure)
 {
     struct kept_trigger *oldest = NULL;

@@ -5,7 +5,11 @@
  * shard is unloaded, and they are discarded with its state.
  *
  * A round of syncs and fetches costs far more than the records in it. A busy coordinator therefore
- * collects records in one shared batch for each shard, and appends those batches together. */
+ * collects records in one shared batch for each shard, and appends those batches together.
+ *
+ * Known limit: a tenant that floods the transaction coordinator, or lists everything without a
+ * pause, adds a few milliseconds to other clients' worst latencies, unless it has a request
+ * quota. */
 #include "broker/coordinator/runtime/runtime_internal.h"
 #include "broker/memory/account.h"
 #include "common/wire/kafka_error.h"
@@ -379,8 +383,6 @@ struct coordinator_batch *coordinator_shared_batch(struct coordinator_shard *sha
     return &shard->shared->batch;
 }
 
-/* A tenant that floods the transaction coordinator, or lists everything without a pause, adds a few
- * milliseconds to other clients' worst latencies, unless it has a request quota. */
 enum kafka_error coordinator_append(struct coordinator_batch *batch)
 {
     enum kafka_error error = KAFKA_NONE;

@@ -6,17 +6,16 @@
  * The metadata log may use the reserved space, and a log that frees space may use up to half of it.
  * Reclaimable items (set_aside.h) are erased first, and until then appends only wait.
  *
- * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
+ * ENOSPC from a sync is different: data may have been lost, so the directory goes offline.
+ *
+ * The full directory's leaders hand over to followers with space. Its followers leave the ISR after
+ * about two seconds if the brokers have Describe on the cluster, and rejoin once 32 MiB is free. */
 #include "broker/log/log_internal.h"
 
 enum { RECLAIM_POLL_MS = 5, LOG_INTERVAL_MS = 60000 };
 
 /* Reports a full log directory, at most once a minute. Free space is rechecked every second, and a
- * disk that is out of inodes or quota passes that check, so its writes can fail every second.
- *
- * The directory's leaders hand over to followers with space. Its followers leave the ISR after
- * about two seconds if the brokers have Describe on the cluster, and rejoin once 32 MiB is free.
- * The broker leaves 16 MiB free for the metadata. */
+ * disk that is out of inodes or quota passes that check, so its writes can fail every second. */
 static void report_full(struct log_dir *dir, const char *reason)
 {
     int64_t now = env_now_ms(dir->env);

@@ -13,7 +13,10 @@
  * it become commit points. A journal that was not replayed completely is set aside.
  *
  * Known limit: after a power loss, damage of more than one bit looks like a torn write if it is
- * in the journal's last commit. */
+ * in the journal's last commit.
+ *
+ * Apache Kafka ignores the journal. Recovery points stay below its entries, so Kafka sees an
+ * ordinary unclean shutdown. */
 #include "broker/log/load/journal_replay.h"
 
 #include "broker/log/dir/durability_file.h"

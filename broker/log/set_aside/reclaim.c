@@ -35,7 +35,8 @@ static struct log_dir *next_on_volume(struct log_dir *dir, int *index)
     for (int other##_index = 0; other##_index == 0;)                                               \
         for (struct log_dir * other; (other = next_on_volume(dir, &other##_index)) != NULL;)
 
-/* Reclaiming begins below about 1 % of free space, and at most 1 GiB. */
+/* Reclaiming begins when less is free than twice the reserve plus 1 % of the disk. That 1 % counts
+ * for at most 1 GiB. */
 int64_t set_aside_margin_bytes(int64_t total_bytes)
 {
     return 2 * log_reserved_bytes(total_bytes) + MIN(total_bytes / 100, 1 << 30);

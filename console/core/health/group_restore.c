@@ -133,8 +133,9 @@ static bool flag_inputs_of_instance(const struct model_group *g, const char *cli
     return has_input;
 }
 
-/* This needs Describe on the cluster. A restore that fetches nothing for a minute, or that uses a
- * source topic as its changelog, is reported as stuck. */
+/* Infers a restore from the clients' fetches, which needs Describe on the cluster. It misses one
+ * that has fetched nothing for a minute, or that uses a source topic as its changelog, so such a
+ * group can look stuck. */
 static struct state_restore infer_from_fetches(const struct model *m, const struct model_group *g)
 {
     struct state_restore r = {.advanced_ms = g->offsets_read_ms};

@@ -628,6 +628,8 @@ static void update_traffic(struct trends *h, struct model *draft)
     }
 }
 
+/* The `trend` column shows up to the last eight minutes, with a separate scale for each row. That
+ * of a group counts the records that have waited for longer than one commit interval. */
 static void update_sparklines(struct trends *h, struct model *draft)
 {
     if (h->last == NULL || llabs(draft->taken_ms - h->sparklines_ms) < SPARKLINE_STEP_MS) {
@@ -678,8 +680,6 @@ static void update_reasons(struct model *draft)
     }
 }
 
-/* The `trend` column shows up to the last eight minutes, with a separate scale for each row. That
- * of a group counts the records that have waited for longer than one commit interval. */
 void trends_update(struct trends *h, struct model *draft)
 {
     ASSERT(!draft->frozen && draft->derived);

@@ -79,7 +79,8 @@ static struct root root_of(const struct model *m, const struct model_cause *c,
     return root;
 }
 
-/* `at_ms` is 0 if it is unknown. */
+/* Returns true if a problem began more than 30 seconds before the cause, which then cannot explain
+ * it. `at_ms` is 0 if it is unknown. */
 static bool precedes(int64_t at_ms, const struct root *root)
 {
     return at_ms > 0 && at_ms < root->began_ms - DETECTION_MS;

@@ -384,8 +384,6 @@ static void print_omitted_remedy(const struct options *o, const struct model *m,
     }
 }
 
-/* A check cannot see a rewound group or a network outage that ended before it began. It reports an
- * outage at once, unless --applications makes it observe the groups too. */
 enum err health_check_prepare_cluster(struct options *o, struct err_text *text)
 {
     const struct check_options *given = o->own;
@@ -408,6 +406,8 @@ enum err health_check_prepare_group(struct options *o, UNUSED struct err_text *t
     return ERR_NONE;
 }
 
+/* A check cannot see a rewound group or a network outage that ended before it began. It reports an
+ * outage at once, unless --applications makes it observe the groups too. */
 int health_check_run(const struct options *o)
 {
     const struct check_options *given = o->own;

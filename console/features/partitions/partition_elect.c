@@ -1,5 +1,7 @@
 /* Preferred leader elections: for one partition, or for those of a topic, a broker, the marked rows
- * or the whole cluster. Partitions whose preferred leader is unavailable are skipped. */
+ * or the whole cluster. Partitions whose preferred leader is unavailable are skipped.
+ *
+ * Known limit: Redpanda cannot elect leaders. */
 
 #include "console/core/engine/kafka_command.h"
 #include "console/core/engine/marked.h"
@@ -54,8 +56,6 @@ static void validate(struct action_plan *plan, const struct model *m,
     }
 }
 
-/* Redpanda cannot elect leaders. A service that hides its reassignments allows neither an unclean
- * election nor a move of replicas. */
 static bool plan_election(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m, struct err_text *text)
 {

@@ -1,13 +1,15 @@
+/* Parses the arguments of the commands for users.
+ *
+ * A user's new password is asked for, or is the first line of standard input or of
+ * --new-password-file. One that starts with "# ", or starts or ends with a space, must be typed. A
+ * new password and a deleted credential cannot be undone, unlike other changes of users, ACLs and
+ * quotas. */
 #include "console/features/security/user_syntax.h"
 
 #include "common/sasl/scram.h"
 #include "console/features/security/syntax.h"
 
-/* A stray argument may be a password, so the error does not repeat it.
- *
- * The password is asked for, or is the first line of standard input or of --new-password-file. One
- * that starts with "# ", or starts or ends with a space, must be typed. A new password and a
- * deleted credential cannot be undone, unlike other changes of users, ACLs and quotas. */
+/* A stray argument may be a password, so the error does not repeat it. */
 static bool parse_user(const struct security_parser *p)
 {
     struct security_entry e = {0};

@@ -11,7 +11,7 @@
   and without a fetch session.
 - small-batches (3 nodes): 210 producers put one 200 B record for each of ten of 600 partitions into a request.
 - replay (1 node): Three consumers repeatedly read 200 MB from the page cache.
-- rebuild (2 nodes): A reassignment copies 600 MB, which are not in the page cache, to the second node.
+- rebuild (2 nodes): A reassignment copies 600 MB, which are not in the page cache, to the second node. Kafka's warm-up is one whole copy.
 - cloud-cpu (1 node): 50 MB/s go to 300 partitions, on the device of `cloud-disk`.
 - bulk (3 nodes): 24 producers write to 48 partitions at full speed.
 

@@ -84,10 +84,7 @@ static void add_row_columns(json_t *columns, json_t *row, bool adds_nulls)
     }
 }
 
-/* Appends `value` or, if `inner` is not NULL, that field of it or of each of its elements.
- *
- * null is an empty cell, and an array of objects becomes its length. Control characters, such as
- * the line breaks of a schema, become "?". */
+/* Appends `value` or, if `inner` is not NULL, that field of it or of each of its elements. */
 static void append_value(struct bytes *out, json_t *value, const char *inner)
 {
     if (json_is_array(value)) {
@@ -116,7 +113,8 @@ static void append_value(struct bytes *out, json_t *value, const char *inner)
     }
 }
 
-/* Prints the titles if `row` is NULL. */
+/* Prints the titles if `row` is NULL. null is an empty cell, and an array of objects becomes its
+ * length. Control characters, such as the line breaks of a schema, become "?". */
 static void print_line(json_t *columns, const struct field_table *t, const json_t *row, FILE *to)
 {
     for (void *at = json_object_iter(columns); at != NULL;

@@ -1,4 +1,7 @@
-"""Tests `group skip`, and the marks on records that differ from their neighbours."""
+"""Tests `group skip`, and the marks on records that differ from their neighbours.
+
+The cases include crash loops of librdkafka, transactions, compaction, tiering, ACLs and a moving coordinator.
+"""
 import json
 import os
 import re

@@ -199,9 +199,6 @@ struct user_set write_scope_find_writers(const struct write_scope *scope, const 
     return writers;
 }
 
-/* A group is released from a late topic only if its readers and the topic's writers have ACLs for a
- * name or a prefix, no reader may write the topic, and every writer is a named reader of another
- * group that has offsets. */
 bool write_scope_may_write(const struct user_set *readers, const struct user_set *writers)
 {
     return readers->has_anyone || writers->has_anyone ||
