@@ -97,6 +97,7 @@ static void apply_passwords(struct env *env, struct settings *running,
     audit_write(env, &audit, true);
 }
 
+/* A starting node has no version to compare with, so it accepts files from before a rotation. */
 bool reload_is_outdated(const struct broker_settings *loaded, int64_t running_version,
                         struct err_text *why)
 {

@@ -80,6 +80,9 @@ static void end_waits(struct node_history *self, int64_t last_sequence)
     }
 }
 
+/* The response to an administrative change waits for the sync of its event, but not for a stalled
+ * disk. The change itself does not wait, so a node that crashes before it responds can leave a
+ * change without an event, even if the client's retry then succeeds. */
 static void on_wait_timeout(struct env_timer *timer)
 {
     struct node_history *self = CONTAINER_OF(timer, struct node_history, wait_timer);

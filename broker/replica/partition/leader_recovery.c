@@ -261,7 +261,11 @@ static bool runs_kafka(const struct replica *replica, int32_t id)
 
 /* Returns true if the replica's log can show that the leader's is complete. The members of the ELR
  * have every committed record. With min.insync.replicas=1, the election itself clears the ELR, so
- * the one before it counts. If the feature is off, nothing tells the replicas apart. */
+ * the one before it counts. If the feature is off, nothing tells the replicas apart.
+ *
+ * A replica is no witness if it left the ISR while the others could still commit records. That can
+ * happen to the first of three brokers that are killed within a moment, if the controllers keep
+ * running. */
 static bool is_witness(const struct replica *replica, int32_t id)
 {
     const struct image_partition *partition = partition_of(replica);
