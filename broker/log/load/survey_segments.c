@@ -326,7 +326,9 @@ static int64_t next_base_offset(const struct log_facts *facts, int64_t base_offs
     return next < bases->count ? bases->items[next] : INT64_MAX;
 }
 
-/* All segment checkpoints are read first, because each also vouches for the earlier segments. */
+/* All segment checkpoints are read first, because each also vouches for the earlier segments.
+ * After a write error, the survey has no owner and uses none, because the covered bytes may be only
+ * in the page cache. A checkpoint from another log directory is ignored too. */
 static void read_checkpoints(const struct survey *survey, struct log_facts *facts,
                              int64_t first_base)
 {

@@ -1,7 +1,7 @@
 """The workloads of a secured cluster, and their targets. The functions have the form of those in cloud/rows.py.
 
 - crash (1 node): A node with 1 GB in eight partitions is killed 8 s after its last write, and starts without its
-  segments in the page cache. It saves recovery points every 2 s.
+  segments in the page cache. It saves restore points every 2 s.
 - restart (1 node): A node with 10 GB in 20 active segments is killed after 6 s at 100 MB/s. Its log directory, but
   not its program, is dropped from the page cache. It is timed from its start until each partition has acknowledged
   and returned a new record.
