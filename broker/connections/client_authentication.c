@@ -345,6 +345,7 @@ static void begin_session(struct authentication *auth)
         return;
     }
     const char *mechanism = sasl_mechanism_name(exchange->mechanism);
+    /* A session also ends when its OAuth or delegation token expires (KIP-368). */
     int64_t lifetime_ms = listener_number(conn, mechanism, "connections.max.reauth.ms");
     if (lifetime_ms <= 0 || (exchange->lifetime_ms > 0 && exchange->lifetime_ms < lifetime_ms)) {
         lifetime_ms = exchange->lifetime_ms;

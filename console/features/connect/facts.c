@@ -99,6 +99,7 @@ void connect_derive(struct model *draft)
     FOR_EACH(t, draft->topics, draft->topic_count) {
         topic_facts_of(t)->has_connectors = false;
     }
+    /* A sink's group is looked up in the console's own cluster, wherever the workers connect. */
     FOR_EACH_CONNECTOR(c, draft) {
         struct model_group *g = c->group == NULL ? NULL : model_find_group(draft, c->group);
         if (g != NULL) {

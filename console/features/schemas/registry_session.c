@@ -159,7 +159,8 @@ static void close_registry(struct registry_session *s)
     uv_close((uv_handle_t *)&s->timer, NULL);
 }
 
-/* Updates the view from the cache, and queues only what it still needs for the visible rows. */
+/* Updates the view from the cache, and queues only what it still needs for the visible rows. A
+ * sort or a filter can therefore miss the details of a subject whose row was never visible. */
 static void reload_from_cache(struct registry_session *s, struct view *v)
 {
     const struct table *t = &v->table;

@@ -313,6 +313,8 @@ static void add_status(struct heartbeat *h, enum streams_status status, const ch
         (int8_t)status, coordinator_call_str(h->base.call, detail)};
 }
 
+/* As in Kafka 4.4.0, streams.rack.aware.assignment.tags only makes the coordinator report members
+ * that lack a tag. The assignor ignores the tags. */
 static void add_missing_tags(struct heartbeat *h, const streams_metadata *metadata)
 {
     enum { SHOWN_MAX_BYTES = 1024 };
