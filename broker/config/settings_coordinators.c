@@ -225,8 +225,8 @@ const struct setting_def table_group[] = {
            "The maximum number of warm-up task replicas that a streams group may have at the same "
            "time."),
     TEXT("group.streams.rack.aware.assignment.tags", LIST, "", IMPLEMENTED, 0,
-         "The client tags, such as a rack or zone, that are used to spread the standby tasks of a "
-         "streams group across its members."),
+         "The client tags, such as a rack or zone, that every member of a streams group is "
+         "expected to have. As in Kafka 4.4.0, the assignor does not use them."),
     NUMBER("group.streams.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the group coordinator waits for a heartbeat before it removes a "
            "member from a streams group."),

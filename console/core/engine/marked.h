@@ -5,4 +5,4 @@
 /* Takes the place of the command's first argument. The names are in action_spec.marks. */
 #define MARKED_ARGUMENT "[selected]"
 
-enum { MARKED_MAX_OBJECTS = 1000 }; /* Topics or groups. Partitions have no limit. */
+enum { MARKED_MAX_OBJECTS = 1000 }; /* Topics or groups; partitions are not counted. */
