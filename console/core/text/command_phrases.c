@@ -46,13 +46,17 @@ static const char *find_meaning(const char *term)
     return nullptr;
 }
 
-/* Leaves out the terms that are ignored, and all from the first word that does not fit. */
+/* Leaves out the terms that are ignored, and all from the first word that does not fit. It also
+ * leaves out the ids of brokers, which may stand before a reversal: "broker maintenance 2 off". */
 static struct terms split_terms(const char *const words[], int count)
 {
     static const char separators[] = "-_.";
     struct terms out = {};
     for (int i = 0; i < count; i++) {
         int first = out.count;
+        if (words[i][strspn(words[i], "0123456789,")] == '\0') {
+            continue;
+        }
         for (const char *at = words[i]; *(at += strspn(at, separators)) != '\0';) {
             size_t size = strcspn(at, separators);
             if (out.count == MAX_TERMS || size >= TERM_BYTES) {
@@ -157,15 +161,16 @@ struct phrase_match command_phrases_match(const struct grammar *g, enum command_
 {
     struct phrase_match best = {};
     struct terms typed = split_terms(words, count);
-    /* Of two matches the first wins, so a command's own name comes before other tools' words. */
-    for (const struct command *c = g->commands; c->name != nullptr; c++) {
-        if (strchr(c->name, ' ') != nullptr) {
-            consider_phrase(g, where, &typed, (struct command_phrase){c->name, c->name}, &best);
-        }
-    }
+    /* Of two matches the first wins. A phrase comes before a command's name, which may match only
+     * through a synonym: "healing off" is not "healing cancel". */
     FEATURES_EACH(vocabulary, vocabulary) {
         for (const struct command_phrase *p = vocabulary->phrases; p->terms != nullptr; p++) {
             consider_phrase(g, where, &typed, *p, &best);
+        }
+    }
+    for (const struct command *c = g->commands; c->name != nullptr; c++) {
+        if (strchr(c->name, ' ') != nullptr) {
+            consider_phrase(g, where, &typed, (struct command_phrase){c->name, c->name}, &best);
         }
     }
     return best;
