@@ -55,6 +55,12 @@ const struct model_broker *blocked_writes_find_broker(const struct model *m,
     return working_count < min_isr || leader_stays ? blocked : nullptr;
 }
 
+bool blocked_writes_affect(const struct model *m, const struct model_partition *p)
+{
+    return m->counted[MODEL_REASON_WRITES_BLOCKED] > 0 &&
+           blocked_writes_find_broker(m, p) != nullptr;
+}
+
 void blocked_writes_update(struct model *draft)
 {
     bool is_any_blocked = false;

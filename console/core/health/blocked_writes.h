@@ -14,5 +14,7 @@ void blocked_writes_update(struct model *draft);
  * a partition that is offline or under min ISR. */
 const struct model_broker *blocked_writes_find_broker(const struct model *m,
                                                       const struct model_partition *p);
+/* Returns true if there is such a broker. It costs nothing while all disks work. `m` is frozen. */
+bool blocked_writes_affect(const struct model *m, const struct model_partition *p);
 /* Returns true if the broker leads partitions, and its disk has only just become blocked. */
 bool blocked_writes_need_samples(const struct model *m, const struct model_broker *b);

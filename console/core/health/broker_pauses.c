@@ -117,6 +117,12 @@ void broker_pauses_update(struct model *draft, struct model_broker *b)
     bool explains_isr = b->out_of_sync > b->leaderless && sum.longest_ms >= ISR_PAUSE_MS;
     broker_status_set(draft, b)->paused_ms =
         is_frequent || explains_isr ? MIN(sum.total_ms, PAUSE_WINDOW_MS) : 0;
+    if (step == BROKER_STEP_BACK && !is_frequent) {
+        /* The crash has been told. The new process's first short pause must not bring it back. */
+        FOR_EACH_MUTABLE(pause, p->items, MIN(p->count, PAUSE_MAX_COUNT)) {
+            pause->was_abrupt = false;
+        }
+    }
 }
 
 static int64_t known_ms_of(const struct model *m, const struct model_broker *b)

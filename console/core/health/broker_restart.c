@@ -132,7 +132,9 @@ static enum broker_step judge_absent(const struct model *m, const struct model_b
         return fetching == FETCHING_ACTIVE || answers || b->alive ? BROKER_STEP_STARTING
                                                                   : BROKER_STEP_NONE;
     }
-    if (s->restart_step == BROKER_STEP_STOPPING && fetching != FETCHING_STOPPED) {
+    /* A host that is switched off after the shutdown refuses nothing. */
+    bool may_run = b->alive || answers || fetching != FETCHING_UNKNOWN;
+    if (s->restart_step == BROKER_STEP_STOPPING && fetching != FETCHING_STOPPED && may_run) {
         return BROKER_STEP_STOPPING;
     }
     return fetching == FETCHING_ACTIVE && !b->alive && !answers ? judge_unconfirmed(m, b)
@@ -211,6 +213,17 @@ static enum broker_step judge_serving(const struct model *m, const struct model_
     return is_recent && has_seen_outage ? BROKER_STEP_BACK : BROKER_STEP_NONE;
 }
 
+/* A start that fails keeps its time, so that a loop of short attempts counts as one long start. */
+static void time_start(struct broker_status *s, enum broker_step previous, bool serves,
+                       int64_t now_ms)
+{
+    if (s->restart_step == BROKER_STEP_STARTING || s->restart_step == BROKER_STEP_NOT_SERVING) {
+        s->starting_since_ms = s->starting_since_ms != 0 ? s->starting_since_ms : now_ms;
+    } else if (serves || previous == BROKER_STEP_NOT_SERVING) {
+        s->starting_since_ms = 0;
+    }
+}
+
 void broker_restart_update(struct model *draft, struct model_broker *b)
 {
     struct broker_status *s = broker_status_set(draft, b);
@@ -219,7 +232,9 @@ void broker_restart_update(struct model *draft, struct model_broker *b)
     }
     struct restart_watch *w = s->restart_watch;
     bool serves = model_broker_responds(draft, b->id);
+    enum broker_step previous = s->restart_step;
     if ((!serves || b->out_of_sync > 0) && !w->has_stopped && begins_to_stop(draft, b, w)) {
+        s->outage_since_ms = serves && previous != BROKER_STEP_STOPPING ? 0 : s->outage_since_ms;
         s->restart_step = BROKER_STEP_STOPPING;
         broker_pauses_set(draft, b)->is_planned = true;
     }
@@ -237,9 +252,5 @@ void broker_restart_update(struct model *draft, struct model_broker *b)
     } else if (s->outage_since_ms == 0) {
         s->outage_since_ms = draft->taken_ms;
     }
-    if (s->restart_step != BROKER_STEP_STARTING && s->restart_step != BROKER_STEP_NOT_SERVING) {
-        s->starting_since_ms = 0;
-    } else if (s->starting_since_ms == 0) {
-        s->starting_since_ms = draft->taken_ms;
-    }
+    time_start(s, previous, serves, draft->taken_ms);
 }

@@ -516,9 +516,10 @@ static void add_connect_error(const struct model_broker *b, enum fault fault, st
 static void add_restart_progress(const struct model *m, const struct model_broker *b,
                                  enum fault fault, struct model_cause *c)
 {
-    enum { USUAL_START_MS = 120000 };
+    enum { USUAL_STEP_MS = 120000 };
     const struct broker_status *s = broker_status_of(b);
-    int64_t starting_ms = model_age_ms(m, s->starting_since_ms);
+    int64_t step_ms =
+        model_age_ms(m, fault == STOPPING ? s->outage_since_ms : s->starting_since_ms);
     int64_t lag = fault == CATCHING_UP ? broker_restart_sum_lag(m, b->id) : 0;
     int crashes = fault == CATCHING_UP || fault == BACK ? s->crash_count : 0;
     c->is_restart_step = is_restart_step(fault);
@@ -530,9 +531,9 @@ static void add_restart_progress(const struct model *m, const struct model_broke
     if (crashes > 1) {
         text_add(c->symptoms, "%sdown %d times within minutes", separator(c->symptoms), crashes);
     }
-    if ((fault == STARTING || fault == NOT_SERVING) && starting_ms > USUAL_START_MS) {
+    if (fault >= STOPPING && fault <= NOT_SERVING && step_ms > USUAL_STEP_MS) {
         text_format(c->remedy, "this has lasted %s; check the broker's log and its disks",
-                    TEXT_AGE(starting_ms));
+                    TEXT_AGE(step_ms));
     }
 }
 

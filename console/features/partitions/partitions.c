@@ -1,6 +1,7 @@
 #include "console/core/app/output/listing.h"
 #include "console/core/app/output/print_view_once.h"
 #include "console/core/engine/action_ops.h"
+#include "console/core/health/blocked_writes.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/tiering.h"
@@ -67,7 +68,10 @@ static void state_value(const struct row *row, struct cell *c)
     cell_sort_by(c, (int64_t)fault);
     c->style = silent ? STYLE_WARNING : view_fault_style(fault);
     const struct model_offset *blocked = model_blocked_offset(row->owner, p);
-    if (fault == MODEL_HEALTHY && !silent && model_quorum_is_lost(row->owner)) {
+    if (!silent && blocked_writes_affect(row->owner, p)) {
+        cell_styled(c, view_fault_style(MODEL_UNDER_MIN_ISR), "unwritable");
+        cell_sort_by(c, MODEL_UNDER_MIN_ISR);
+    } else if (fault == MODEL_HEALTHY && !silent && model_quorum_is_lost(row->owner)) {
         cell_styled(c, STYLE_WARNING, "no controller");
     } else if (fault == MODEL_HEALTHY && !silent && blocked != NULL) {
         cell_styled(c, STYLE_NOTICE, model_offset_status(blocked, TEXT_BUFFER));
@@ -164,6 +168,7 @@ static void load(struct view *v)
 DEFINE_ROW_TEST(has_problem, void,
                 model_partition_fault(it) != MODEL_HEALTHY ||
                     model_leader_is_unresponsive(row->owner, it) ||
+                    blocked_writes_affect(row->owner, it) ||
                     model_blocked_offset(row->owner, it) != NULL ||
                     tiering_partition_is_failing(it))
 
@@ -176,7 +181,8 @@ static struct row_rank rank_row(const struct row *row)
 {
     const struct model_partition *p = row->item;
     const struct model *m = row->owner;
-    if (p->topic->is_idle && m->counted[MODEL_REASON_UNRESPONSIVE] == 0) {
+    if (p->topic->is_idle && m->counted[MODEL_REASON_UNRESPONSIVE] == 0 &&
+        !blocked_writes_affect(m, p)) {
         return (struct row_rank){-p->topic->internal, ROW_NAME_IS_IDLE};
     }
     return (struct row_rank){has_problem(row) ? 1 + (int)model_partition_fault(p)

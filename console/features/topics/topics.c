@@ -1,6 +1,7 @@
 #include <fnmatch.h>
 
 #include "console/core/app/output/listing.h"
+#include "console/core/health/blocked_writes.h"
 #include "console/core/health/health.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/storage/tiering.h"
@@ -26,6 +27,14 @@ static int count_unresponsive_leaders(const struct row *row)
                      model_leader_is_unresponsive(of->m, partition));
 }
 
+static int count_unwritable(const struct row *row)
+{
+    const struct model *m = ((const struct topic_readers *)row->owner)->m;
+    const struct model_topic *t = row->item;
+    int count = m->counted[MODEL_REASON_WRITES_BLOCKED] > 0 ? t->partition_count : 0;
+    return ARRAY_SUM(int, p, t->partitions, count, blocked_writes_affect(m, p));
+}
+
 static bool has_uneven_replicas(const struct model_topic *t)
 {
     return ARRAY_ANY(p, t->partitions, t->partition_count,
@@ -44,7 +53,10 @@ static void state_value(const struct row *row, struct cell *c)
         cell_styled(c, STYLE_WARNING, t->error);
         return;
     }
-    if (worst < MODEL_UNDER_MIN_ISR && unresponsive > 0) {
+    if (worst < MODEL_UNDER_MIN_ISR && count_unwritable(row) > 0) {
+        cell_styled(c, view_fault_style(MODEL_UNDER_MIN_ISR), "unwritable");
+        faulty = count_unwritable(row);
+    } else if (worst < MODEL_UNDER_MIN_ISR && unresponsive > 0) {
         cell_styled(c, STYLE_WARNING, "leader silent");
         faulty = unresponsive;
     } else if (worst == MODEL_HEALTHY && model_quorum_is_lost(of->m)) {
@@ -126,7 +138,7 @@ static bool has_problem(const struct row *row)
     int faulty = 0;
     return model_worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL ||
            count_unresponsive_leaders(row) > 0 || tiering_totals_of(t).failing_count > 0 ||
-           view_find_problem(&view_topics, row, false, NULL);
+           count_unwritable(row) > 0 || view_find_problem(&view_topics, row, false, NULL);
 }
 
 static struct row_rank rank_row(const struct row *row)
@@ -134,6 +146,7 @@ static struct row_rank rank_row(const struct row *row)
     const struct model_topic *t = row->item;
     struct model_throughput sum = model_topic_throughput(t);
     bool is_quiet = t->is_idle && count_unresponsive_leaders(row) == 0 &&
+                    count_unwritable(row) == 0 &&
                     !view_find_problem(&view_topics, row, true, NULL);
     return (struct row_rank){
         !is_quiet && has_problem(row) ? 1 + (int)model_worst_fault(t, &(int){0}) : -t->internal,

@@ -53,7 +53,10 @@ def test_full_disks(count, status, cleanup):
     for node in cluster.brokers[:count]:
         node.disk.fill()
     output = expect_check(cluster, status, 'full disk|disk is full')
-    assert count < 3 or 'cluster rebalance' not in output
+    if count == 3:
+        assert 'cluster rebalance' not in output
+        assert re.search(r'orders .*unwritable \(3\)', cluster.command('topic', 'list'))
+        assert cluster.command('partition', 'list', 'orders').count('unwritable') == 3
     for node in cluster.brokers[:count]:
         node.disk.free()
     expect_check(cluster, 0, '^ok')

@@ -8,6 +8,7 @@
 
 #include "common/base/buf.h"
 #include "console/core/health/blocked_writes.h"
+#include "console/core/health/broker_pauses.h"
 #include "console/core/health/broker_restart.h"
 #include "console/core/health/broker_slowness.h"
 #include "console/core/model/derive.h"
@@ -158,6 +159,8 @@ static void test_a_crash_is_one_line_with_one_age(UNUSED void **state)
     expect_for(3, HEALTHY, "broker 3 is back");
     assert_int_equal(first.since_ms, crashed_ms);
     assert_true(first.is_restart_step);
+    expect_for(3, HEALTHY, "");
+    broker_pauses_add(broker_pauses_set(m, &m->brokers[2]), m->taken_ms, PAUSE_LONG_MS);
     expect_for(30, HEALTHY, "");
 }
 
@@ -220,6 +223,44 @@ static void test_a_long_start_asks_for_attention(UNUSED void **state)
     stop_broker();
     expect_for(125, FETCHES, "broker 3 is starting");
     assert_true(starts_with(first.remedy, "this has lasted 2m"));
+}
+
+static void test_a_loop_of_failed_starts_asks_for_attention(UNUSED void **state)
+{
+    stop_broker();
+    for (int i = 0; i < 14; i++) {
+        poll_for(5, REFUSES);
+        assert_string_equal(first.what, "broker 3 is down");
+        expect_for(5, FETCHES | REFUSES, "broker 3 is starting");
+    }
+    assert_true(starts_with(first.remedy, "this has lasted 2m"));
+}
+
+static void test_a_long_stop_asks_for_attention(UNUSED void **state)
+{
+    expect_for(2, HEALTHY, "");
+    expect_for(2, REPLICATING, "broker 3 is stopping");
+    assert_true(starts_with(first.remedy, "wait"));
+    expect_for(125, FETCHES | REFUSES, "broker 3 is stopping");
+    assert_true(starts_with(first.remedy, "this has lasted 2m"));
+}
+
+static void test_a_stop_without_a_sign_of_life_has_ended(UNUSED void **state)
+{
+    expect_for(2, HEALTHY, "");
+    expect_for(2, REPLICATING, "broker 3 is stopping");
+    m->quorum = (struct model_quorum){.leader = 1, .nodes = m->quorum.nodes}; /* It is unread. */
+    poll_for(1, 0);
+    assert_string_equal(first.what, "broker 3 is fenced and not responding");
+}
+
+/* The same process returns, so it may hang again. */
+static void test_a_hang_leaves_a_warning(UNUSED void **state)
+{
+    expect_for(1, HEALTHY, "");
+    poll_for(9, LISTED | IN_SYNC);
+    poll_for(1, HEALTHY);
+    assert_non_null(strstr(first.what, "broker 3 was unresponsive"));
 }
 
 static void test_a_refusal_of_only_the_console_is_no_stop(UNUSED void **state)
@@ -320,6 +361,10 @@ TEST_MAIN()
         CASE(test_a_start_without_the_controller_is_a_fault),
         CASE(test_a_start_that_does_not_settle_is_a_fault),
         CASE(test_a_long_start_asks_for_attention),
+        CASE(test_a_loop_of_failed_starts_asks_for_attention),
+        CASE(test_a_long_stop_asks_for_attention),
+        CASE(test_a_stop_without_a_sign_of_life_has_ended),
+        CASE(test_a_hang_leaves_a_warning),
         CASE(test_a_refusal_of_only_the_console_is_no_stop),
         CASE(test_catching_up_needs_progress),
         CASE(test_severity_follows_whether_writes_succeed),
