@@ -3,6 +3,7 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/planned_outages.h"
+#include "console/core/snapshot/timeline.h"
 
 enum {
     /* An unplanned outage counts at least this much: one is no warning, but two quick ones are. */
@@ -91,6 +92,41 @@ static struct summary summarize(const struct model *m, const struct model_broker
     return sum;
 }
 
+/* Returns true if the node has started after `since_ms`, and had stopped cleanly before that. */
+static bool has_restarted_cleanly(const struct model *m, int32_t node, int64_t since_ms)
+{
+    const struct timeline *t = timeline_of(m);
+    bool has_started = false;
+    for (int i = t->event_count - 1; i >= 0 && t->events[i].at_ms > since_ms; i--) {
+        const struct model_event *e = &t->events[i];
+        if (e->id == 0 || e->node != node || e->kind > HISTORY_NODE_CRASHED) {
+            continue;
+        }
+        if (has_started || e->kind != HISTORY_NODE_STARTED) {
+            return has_started && e->kind == HISTORY_NODE_STOPPED;
+        }
+        has_started = true;
+    }
+    return false;
+}
+
+/* The controller fences a stopping broker that leads nothing at once, so the metadata shows no
+ * controlled shutdown. Only the node's own history tells that stop from a crash, on its return. */
+static void excuse_clean_stop(const struct model *m, int32_t node, struct broker_pauses *p)
+{
+    struct broker_pause *latest = NULL;
+    int64_t since_ms = m->first_ms; /* The end of the outage before the latest. */
+    for (int64_t i = MAX(0, p->count - PAUSE_MAX_COUNT); i < p->count; i++) {
+        if (p->items[i % PAUSE_MAX_COUNT].is_outage) {
+            since_ms = latest != NULL ? latest->ended_ms : since_ms;
+            latest = &p->items[i % PAUSE_MAX_COUNT];
+        }
+    }
+    if (latest != NULL && !latest->was_planned) {
+        latest->was_planned = has_restarted_cleanly(m, node, since_ms);
+    }
+}
+
 void broker_pauses_update(struct model *draft, struct model_broker *b)
 {
     struct broker_pauses *p = broker_pauses_set(draft, b);
@@ -111,6 +147,9 @@ void broker_pauses_update(struct model *draft, struct model_broker *b)
         p->is_abrupt = false;
     }
     p->is_planned &= p->down_since_ms != 0 || step == BROKER_STEP_STOPPING;
+    if (step == BROKER_STEP_CATCHING_UP || step == BROKER_STEP_BACK) {
+        excuse_clean_stop(draft, b->id, p);
+    }
     broker_status_set(draft, b)->crash_count = count_crashes(p, draft->taken_ms);
     struct summary sum = summarize(draft, b);
     bool is_frequent = sum.is_recent && sum.weighted_ms >= PAUSE_LIMIT_MS;

@@ -108,6 +108,14 @@ static enum broker_step judge_unconfirmed(const struct model *m, const struct mo
                                                             : BROKER_STEP_STOPPING;
 }
 
+/* Without the quorum's view, only the broker itself shows that it has not exited: a host that is
+ * switched off after the shutdown refuses nothing. */
+static bool may_still_run(const struct model_broker *b, enum fetching fetching)
+{
+    return fetching == FETCHING_UNKNOWN ? b->alive || broker_is_fenced_but_running(b)
+                                        : fetching != FETCHING_STOPPED;
+}
+
 /* Judges a broker that is fenced, missing or unresponsive. */
 static enum broker_step judge_absent(const struct model *m, const struct model_broker *b,
                                      struct broker_status *s)
@@ -132,9 +140,7 @@ static enum broker_step judge_absent(const struct model *m, const struct model_b
         return fetching == FETCHING_ACTIVE || answers || b->alive ? BROKER_STEP_STARTING
                                                                   : BROKER_STEP_NONE;
     }
-    /* A host that is switched off after the shutdown refuses nothing. */
-    bool may_run = b->alive || answers || fetching != FETCHING_UNKNOWN;
-    if (s->restart_step == BROKER_STEP_STOPPING && fetching != FETCHING_STOPPED && may_run) {
+    if (s->restart_step == BROKER_STEP_STOPPING && may_still_run(b, fetching)) {
         return BROKER_STEP_STOPPING;
     }
     return fetching == FETCHING_ACTIVE && !b->alive && !answers ? judge_unconfirmed(m, b)

@@ -15,6 +15,7 @@
 #include "console/core/recording/codec.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/links.h"
+#include "console/core/snapshot/timeline.h"
 #include "console/core/text/causes.h"
 #include "tests/support/test_main.h"
 
@@ -189,6 +190,35 @@ static void test_repeated_crashes_are_counted(UNUSED void **state)
     assert_string_equal(first.symptoms, "down 2 times within minutes");
 }
 
+/* Adds what broker 3 reports after its return: how its process ended, and its start. */
+static void report_restart(enum history_kind end)
+{
+    const enum history_kind kinds[] = {end, HISTORY_NODE_STARTED};
+    m->timeline = m->timeline != nullptr ? m->timeline : MEM_NEW(struct timeline, .refs = 1);
+    struct timeline *t = m->timeline;
+    FOR_EACH(kind, kinds, ARRAY_LENGTH(kinds)) {
+        int64_t id = t->event_count + 1;
+        *ARENA_PUSH(&t->arena, t->events, t->event_count) = (struct model_event){
+            m->taken_ms, .object = "broker 3", .what = "", .id = id, .kind = *kind, .node = 3};
+    }
+}
+
+/* The metadata shows no controlled shutdown of a broker that leads nothing. */
+static void test_an_unannounced_clean_stop_is_no_crash(UNUSED void **state)
+{
+    stop_broker();
+    report_restart(HISTORY_NODE_CRASHED);
+    expect_for(10, HEALTHY, "");
+    stop_broker();
+    report_restart(HISTORY_NODE_STOPPED);
+    expect_for(10, HEALTHY, "");
+    stop_broker(); /* The earlier clean stop does not excuse this outage. */
+    expect_for(1, HEALTHY, "broker 3 is back");
+    report_restart(HISTORY_NODE_CRASHED);
+    expect_for(1, HEALTHY, "broker 3 is back");
+    assert_string_equal(first.symptoms, "down 2 times within minutes");
+}
+
 static void test_a_new_console_does_not_guess_the_direction(UNUSED void **state)
 {
     poll_for(1, FETCHES);
@@ -356,6 +386,7 @@ TEST_MAIN()
         CASE(test_a_crash_is_one_line_with_one_age),
         CASE(test_planned_stops_leave_no_warning),
         CASE(test_repeated_crashes_are_counted),
+        CASE(test_an_unannounced_clean_stop_is_no_crash),
         CASE(test_a_new_console_does_not_guess_the_direction),
         CASE(test_a_blocked_port_is_named_during_a_start),
         CASE(test_a_start_without_the_controller_is_a_fault),
