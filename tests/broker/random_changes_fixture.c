@@ -44,14 +44,19 @@ void changes_begin_or_end_transaction(void)
     }
 }
 
-void changes_delete_records(void)
+enum kafka_error changes_try_delete_records(void)
 {
     const char *name = changes_pick_plain_topic();
     struct delete_records_request_partition partition = {0, -1};
     struct delete_records_request_topic topic = {wire_str(name), {&partition, 1}};
     const struct delete_records_response *out = call_leader(
         f, name, WIRE_DELETE_RECORDS, 2, &(struct delete_records_request){{&topic, 1}, 30000});
-    assert_int_equal(out->topics.items->partitions.items->error_code, KAFKA_NONE);
+    return out->topics.items->partitions.items->error_code;
+}
+
+void changes_delete_records(void)
+{
+    assert_int_equal(changes_try_delete_records(), KAFKA_NONE);
 }
 
 void changes_move_replicas(void)

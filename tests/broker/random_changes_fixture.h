@@ -16,6 +16,7 @@ const char *changes_pick_plain_topic(void);
 
 void changes_begin_or_end_transaction(void);
 void changes_delete_records(void);
+enum kafka_error changes_try_delete_records(void);
 void changes_move_replicas(void); /* Requires three brokers. */
 /* Deletes all ACLs, and creates `acl` unless it is NULL. */
 void changes_replace_acls(struct create_acls_request_creation *acl);

@@ -123,6 +123,15 @@ static void append_records(void)
     }
 }
 
+/* The leader deletes at once, and then waits for the followers' log start offsets. A reader that
+ * poses as a follower replaces that offset with -1, and the real follower of an idle partition does
+ * not repeat its own, so the wait may time out. */
+static void delete_records(void)
+{
+    enum kafka_error error = changes_try_delete_records();
+    assert_true(error == KAFKA_NONE || error == KAFKA_REQUEST_TIMED_OUT);
+}
+
 static void recreate_topic(void)
 {
     const char *name = changes_pick_plain_topic();
@@ -173,7 +182,7 @@ static void isolate_leader(void)
 static void run_random_changes(uint64_t seed)
 {
     static void (*const changes[])(void) = {changes_begin_or_end_transaction,
-                                            changes_delete_records,
+                                            delete_records,
                                             recreate_topic,
                                             changes_move_replicas,
                                             change_throttle,
