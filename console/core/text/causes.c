@@ -713,6 +713,9 @@ static bool is_symptom(const struct diagnosis *d, const struct model_reason *r)
         return ARRAY_ALL(v, m->quorum.nodes, m->quorum.node_count,
                          !model_reason_of_voter(r->id, m, v) ||
                              explains_voter(fault_of(model_find_broker(m, v->node)), r->id));
+    case MODEL_REASON_METADATA_LAG: /* A full or hung disk cannot store metadata either. */
+        return ARRAY_ALL(b, m->brokers, m->broker_count,
+                         !broker_has_old_metadata(b) || fault_of(b) <= FENCED_AND_HUNG);
     case MODEL_REASON_UNREAD:
         return model_quorum_is_lost(m) || repeats_late_broker(d, r) ||
                (m->counted[MODEL_REASON_UNRESPONSIVE] > 0 &&

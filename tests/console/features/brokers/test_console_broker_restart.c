@@ -338,9 +338,11 @@ static void test_severity_follows_whether_writes_succeed(void **state)
         assert_int_equal(strstr(first.symptoms, "3 partitions unwritable") != nullptr, count > 1);
         assert_int_equal(strstr(first.remedy, "rebalance") != nullptr, i % 2 == 1 && count < 3);
         /* Broker 3 leaves the ISRs, and is fenced. */
+        broker_status_set(m, &m->brokers[2])->metadata_lag_ms = POLL_MS;
         poll_for(1, FETCHES | ANSWERS);
         assert_int_equal(first.severity, count == 1 ? MODEL_HEALTH_WARNING : MODEL_HEALTH_CRITICAL);
         if (count == 1) {
+            assert_int_equal(problem_count, 1);
             assert_string_equal(first.what, i == 0 ? "broker 3 is fenced; its disk is hung"
                                                    : "broker 3 is fenced; its disk is full");
         }

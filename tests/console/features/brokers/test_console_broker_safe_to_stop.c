@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 
+#include "console/core/health/blocked_writes.h"
 #include "console/core/health/voters.h"
 #include "console/core/model/derive.h"
 #include "console/core/prediction/outage.h"
@@ -179,6 +180,28 @@ static void test_unresponsive_leader_is_not_ok(void **state)
     assert_true(shows(" 1 of "));
 }
 
+static void test_partitions_on_full_disks_are_not_ok(void **state)
+{
+    (void)state;
+    struct model *m = model_copy(model);
+    FOR_EACH_MUTABLE(b, m->brokers, m->broker_count) {
+        b->reports_statistics = true;
+        broker_status_set(m, b)->reported_blocked_dirs = UINT64_MAX;
+    }
+    blocked_writes_update(m);
+    m->taken_ms += BLOCKED_HANDOVER_MS;
+    blocked_writes_update(m);
+    model_freeze(m);
+    ui_show(&ui, m);
+    model_unref(m);
+    keys("4/offsets\n");
+    assert_true(shows("unwritable") || screen_columns(screen) < 80);
+    keys("!");
+    assert_false(shows(" 0 of "));
+    keys("3");
+    assert_true(shows("unwritable") || screen_columns(screen) < 80);
+}
+
 static void test_unresponsive_coordinator_makes_group_stale(void **state)
 {
     (void)state;
@@ -250,6 +273,7 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_what_if_for_marked_brokers_or_a_rack, start, stop),
         cmocka_unit_test_setup_teardown(test_unresponsive_broker_is_not_up, start, stop),
         cmocka_unit_test_setup_teardown(test_unresponsive_leader_is_not_ok, start, stop),
+        cmocka_unit_test_setup_teardown(test_partitions_on_full_disks_are_not_ok, start, stop),
         cmocka_unit_test_setup_teardown(test_unresponsive_coordinator_makes_group_stale, start,
                                         stop),
         cmocka_unit_test_setup_teardown(test_unread_list_is_not_shown_empty, start, stop),
