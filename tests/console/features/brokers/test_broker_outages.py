@@ -54,7 +54,7 @@ def test_full_disks(count, status, cleanup):
         node.disk.fill()
     expect_check(cluster, status, 'full disk|disk is full')
     if count == 3:
-        # The check is critical before the last broker has noticed its full disk, and until then it has room for replicas.
+        # The check may be critical before the last broker has noticed its full disk, so that one seems to have room.
         expect_check(cluster, status, r'(?s)\A(?!.*cluster rebalance).*(full disk|disk is full)')
     for node in cluster.brokers[:count]:
         node.disk.free()
