@@ -193,7 +193,7 @@ static void test_repeated_crashes_are_counted(UNUSED void **state)
 /* Adds what broker 3 reports after its return: how its process ended, and its start. */
 static void report_restart(enum history_kind end)
 {
-    const enum history_kind kinds[] = {end, HISTORY_NODE_STARTED};
+    const int32_t kinds[] = {(int32_t)end, HISTORY_NODE_STARTED};
     m->timeline = m->timeline != nullptr ? m->timeline : MEM_NEW(struct timeline, .refs = 1);
     struct timeline *t = m->timeline;
     FOR_EACH(kind, kinds, ARRAY_LENGTH(kinds)) {
