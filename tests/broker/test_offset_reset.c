@@ -110,6 +110,37 @@ static void a_new_coordinator_keeps_the_fence(void **state UNUSED)
     classic_leave(&c);
 }
 
+static void a_new_coordinator_accepts_the_last_commits(void **state UNUSED)
+{
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
+    EXPECT_STEP(PAUSE, RUNNING, wire_str_dup(&f->arena, c.id));
+    reload(f);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
+    expect_rebalance(&c, 0);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
+    expect_rebalance(&c, ALL);
+    assert_int_equal(committed(), COMMITTED);
+    classic_leave(&c);
+}
+
+/* Source: aiokafka 0.15.0, which commits with generation -1 after UNKNOWN_MEMBER_ID. */
+static void a_removed_member_cannot_commit_without_a_generation(void **state UNUSED)
+{
+    struct classic c = classic_new(f, "range");
+    classic_rebalance(&c, ALL);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_NONE);
+    EXPECT_STEP(PAUSE, RUNNING, "given up");
+    classic_leave(&c);
+    EXPECT_STEP(STORE, READY, NULL);
+    reload(f);
+    assert_int_equal(classic_commit(&c, ALL), KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(commit(f, 8, "", -1, ALL), KAFKA_REBALANCE_IN_PROGRESS);
+    assert_int_equal(committed(), TARGET);
+    wait_ms(f, 60'000);
+    assert_int_equal(commit(f, 8, "", -1, ALL), KAFKA_NONE);
+}
+
 static void a_pause_ends_without_its_sender(void **state UNUSED)
 {
     struct classic c = new_paused_member();
@@ -283,6 +314,8 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         CASE(a_classic_group_pauses_and_resumes),
         CASE(a_new_coordinator_keeps_the_fence),
+        CASE(a_new_coordinator_accepts_the_last_commits),
+        CASE(a_removed_member_cannot_commit_without_a_generation),
         CASE(a_pause_ends_without_its_sender),
         CASE(a_pause_ends_with_its_coordinator),
         CASE(only_a_silent_member_is_removed),

@@ -2,6 +2,7 @@
 
 import collections
 import json
+import signal
 
 import pytest
 
@@ -97,6 +98,20 @@ def test_running_consumers_replay(node, client, tmp_path):
     assert group.errors == []
 
 
+@pytest.mark.parametrize('client', ['aiokafka', 'kafka-python'])
+def test_a_frozen_consumer_replays_when_it_returns(node, client, tmp_path):
+    """The pause removes the only member, whose library may then commit to the empty group without a generation."""
+    group = Group(node, 'frozen-' + client, tmp_path)
+    group.start(1, client)
+    group.write(20)
+    group.await_end(20)
+    group.programs[0].process.send_signal(signal.SIGSTOP)
+    node.command('group', 'reset', group.name, '5', '--confirm', group.name, '--timeout', '110')
+    group.programs[0].process.send_signal(signal.SIGCONT)
+    group.await_end(20, (20, 20))
+    assert group.offsets[0] == group.offsets[1] == [*range(20), *range(5, 20)]
+
+
 @pytest.mark.parametrize('protocol', ['classic', 'streams'])
 def test_kafka_streams_is_refused(node, protocol, tmp_path):
     name = 'streams-' + protocol
@@ -112,7 +127,12 @@ def test_kafka_streams_is_refused(node, protocol, tmp_path):
 
 
 @pytest.mark.parametrize('software', ['kafka', '0.13.0'])
-def test_another_coordinator_needs_a_stop(software, tmp_path):
+@pytest.mark.parametrize(
+    ('replicas', 'reason'),
+    [([2], "which its coordinator's software cannot pause"), ([1, 2], 'broker 2 runs Apache Kafka or 0.13.0')],
+    ids=['leader', 'follower'],
+)
+def test_another_coordinator_needs_a_stop(software, replicas, reason, tmp_path):
     """The console asks the coordinator, because the cluster's other broker could pause a group."""
     cluster = Cluster(2, *SETTINGS, controllers=1)
     cluster.broker(2).software = KAFKA if software == 'kafka' else older_release()
@@ -120,7 +140,7 @@ def test_another_coordinator_needs_a_stop(software, tmp_path):
     cluster.start()
     with cluster.broker(1).connect() as conn:
         topic = {'Name': '__consumer_offsets', 'NumPartitions': -1, 'ReplicationFactor': -1}
-        topic['Assignments'] = [{'PartitionIndex': 0, 'BrokerIds': [2]}]
+        topic['Assignments'] = [{'PartitionIndex': 0, 'BrokerIds': replicas}]
         wait_for(
             'the topic',
             lambda: conn.call('CreateTopics', 4, Topics=[topic], TimeoutMs=30000)['Topics'][0]['ErrorCode'] == 0,
@@ -130,9 +150,9 @@ def test_another_coordinator_needs_a_stop(software, tmp_path):
     group.write(20)
     group.await_end(20)
     refusal = refusal_of(cluster, 'group', 'reset', 'billing', '5', '--confirm', 'billing')
-    assert "which its coordinator's software cannot pause" in refusal
+    assert reason in refusal
     with start_console(cluster, 'group', 'reset', 'billing', '5', '--when-stopped') as reset:
-        assert any('still has 1 member' in line for line in reset.stdout)
+        assert any('stop its consumers' in line for line in reset.stdout)
         group.programs[0].stop()
         assert reset.wait() == 0
     assert [offset['committed'] for offset in group.describe()['offsets']] == [5, 5]

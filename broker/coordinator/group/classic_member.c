@@ -3,6 +3,7 @@
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/classic_join.h"
 #include "broker/coordinator/group/classic_leave.h"
+#include "broker/coordinator/group/withdrawal.h"
 #include "common/wire/messages/join_group.h"
 
 static void charge_group(struct classic_group *group, int64_t bytes)
@@ -418,6 +419,7 @@ enum kafka_error group_check_member(struct classic_group *group, struct wire_str
     struct member *member = instance_id.size >= 0 ? member_find_instance(group, instance_id)
                                                   : member_find(group, member_id);
     if (member == NULL) {
+        withdrawal_note_removed_member(group->base);
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
     if (instance_id.size >= 0 && !wire_str_is(member_id, member->id)) {

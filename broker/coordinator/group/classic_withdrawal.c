@@ -35,10 +35,15 @@ static bool may_have_positions(const struct member *member)
                : member->released_serial != base->withdrawal->serial;
 }
 
-static bool have_all_released(const struct classic_group *group)
+static const struct member *find_member_with_positions(const struct classic_group *group)
 {
     return LIST_FIND(member, &group->members, const struct member, node,
-                     may_have_positions(member)) == NULL;
+                     may_have_positions(member));
+}
+
+static bool have_all_released(const struct classic_group *group)
+{
+    return find_member_with_positions(group) == NULL;
 }
 
 /* The withdrawal ends only at the leader's SyncGroup. If it ended in a stable group, and the
@@ -76,6 +81,9 @@ bool classic_withdrawal_is_paused(const struct group *base, const char **awaited
         const struct member *absent =
             LIST_FIND(member, &group->members, const struct member, node, !member->joining);
         *awaited = absent != NULL ? absent->id : NULL;
+    } else if (group->state == GROUP_STABLE) { /* Only a heartbeat begins the rebalance. */
+        const struct member *owner = find_member_with_positions(group);
+        *awaited = owner != NULL ? owner->id : NULL;
     }
     return group->state == GROUP_STABLE && group->paused_serial == base->withdrawal->serial;
 }

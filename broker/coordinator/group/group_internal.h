@@ -9,6 +9,7 @@
 #include "broker/coordinator/group/group_events.h"
 #include "broker/coordinator/group/mirror_reports.h"
 #include "broker/coordinator/group/offset_store.h"
+#include "broker/coordinator/group/outside_commit.h"
 #include "broker/coordinator/group/subscription_store.h"
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/runtime/string_set.h"
@@ -119,13 +120,6 @@ struct group_shard {
     int64_t loaded_ms;      /* The same moment, in monotonic time. */
 };
 
-/* The last commit of a client that is neither a member nor an admin tool. */
-struct outside_commit {
-    struct scheduler_client *client; /* A reference, or NULL. */
-    int64_t at_ms;                   /* Monotonic. */
-    bool is_transactional;
-};
-
 struct group {
     char *id;
     struct group_shard *shard;
@@ -142,6 +136,7 @@ struct group {
     struct group_subscriptions subscriptions;
     struct outside_commit outside_commit;
     struct withdrawal *withdrawal;    /* NULL unless one is in progress (withdrawal.h). */
+    int64_t removed_member_until_ms;  /* Monotonic; see withdrawal_note_removed_member(). */
     int64_t restored_end_offset;      /* After the last record of held_offsets_restore. */
     int64_t restored_version;         /* The rename_version at its last completion. */
     struct coordinator_charge charge; /* For this struct, the ID, events and subscriptions. */

@@ -171,7 +171,7 @@ void group_free(struct group *group, enum kafka_error error)
     ASSERT(group->pin_count == 0);
     group_removal_end(group);
     withdrawal_free(group);
-    scheduler_client_unref(group->outside_commit.client);
+    outside_commit_free(&group->outside_commit);
     subscription_store_free(group);
     offsets_free(&group->offsets);
     group_events_free(group);

@@ -443,11 +443,11 @@ static void note_outside_commit(const struct commit *commit, const struct coordi
     }
     struct group *group = group_find(group_shard_of(commit->batch.shard), commit->group_id);
     if (group != NULL) {
-        struct scheduler_client *previous = group->outside_commit.client;
-        group->outside_commit = (struct outside_commit){scheduler_client_ref(call->client),
-                                                        env_now_ms(commit->service->env),
-                                                        commit->committer.transactional};
-        scheduler_client_unref(previous);
+        bool has_epoch = ARRAY_ANY(record, commit->records.items, commit->records.count,
+                                   record->value.leader_epoch >= 0);
+        outside_commit_note(&group->outside_commit,
+                            (struct outside_commit){call->client, env_now_ms(commit->service->env),
+                                                    commit->committer.transactional, has_epoch});
     }
 }
 

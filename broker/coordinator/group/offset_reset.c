@@ -5,11 +5,9 @@
 #include "broker/coordinator/group/withdrawal.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/env/audit.h"
+#include "broker/metadata/release_level.h"
 #include "common/wire/messages/reset_offsets.h"
 #include "common/wire/reset_step.h"
-
-/* Several of the clients' default intervals between commits, which are up to five seconds. */
-enum { OUTSIDE_COMMIT_MS = 60'000 };
 
 static void fail(struct coordinator_call *call, enum kafka_error error)
 {
@@ -49,42 +47,68 @@ static enum kafka_error check_topics(const struct groups *service, struct coordi
     return KAFKA_NONE;
 }
 
-/* No generation fences such a consumer, and nothing makes it fetch its offsets again. While the
- * group has members, it can commit only in a transaction. */
-static bool has_outside_committer(const struct group *group, bool is_empty)
+/* Returns a replica of the group's shard that runs Apache Kafka or 0.13.0, or -1. If it took over,
+ * it would load the assignment without the withdrawn topics, and never hand them out again. */
+static int32_t find_foreign_replica(const struct group *group)
 {
-    const struct outside_commit *last = &group->outside_commit;
-    return last->client != NULL && !scheduler_client_is_closed(last->client) &&
-           (is_empty || last->is_transactional) &&
-           env_now_ms(group->shard->service->env) - last->at_ms < OUTSIDE_COMMIT_MS;
+    const struct groups *service = group->shard->service;
+    const struct image_topic *topic =
+        groups_find_topic(service, wire_str(group->shard->base.coordinator->machine->topic));
+    int32_t index = group->shard->base.partition;
+    if (topic == NULL || index >= topic->partition_count || topic->partitions[index] == NULL) {
+        return -1;
+    }
+    FOR_EACH(id, topic->partitions[index]->replicas.ids, topic->partitions[index]->replicas.count) {
+        const struct image_broker *broker = image_broker(service->image, *id);
+        if (broker != NULL &&
+            (release_level_is_kafka(broker->features, broker->feature_count) ||
+             release_level_is_previous(broker->features, broker->feature_count))) {
+            return *id;
+        }
+    }
+    return -1;
 }
 
 /* Returns why the group's consumers must stop for a reset, or NULL. */
-static const char *find_obstacle(const struct group *group, bool is_empty)
+static const char *find_obstacle(const struct group *group, bool is_empty, struct arena *arena)
 {
-    if (has_outside_committer(group, is_empty)) {
+    if (outside_commit_may_recur(&group->outside_commit, is_empty,
+                                 env_now_ms(group->shard->service->env))) {
         return "a client that is not a member commits the group's offsets, and would overwrite the "
-               "new ones";
+               "new ones; it counts until it disconnects, or for a minute after its last commit";
     }
-    if (is_empty || withdrawal_can_pause(group)) {
+    if (is_empty) {
         return NULL;
     }
-    return withdrawal_is_possible(group) && withdrawal_needs_removal(group)
-               ? "the group is a running Kafka Streams application, whose state would not match "
-                 "the new offsets"
-               : "the group's members are not consumers that the coordinator can pause";
+    if (!withdrawal_can_pause(group)) {
+        return withdrawal_is_possible(group) && withdrawal_needs_removal(group)
+                   ? "the group is a running Kafka Streams application, whose state would not "
+                     "match the new offsets"
+                   : "the group's members are not consumers that the coordinator can pause";
+    }
+    int32_t foreign_id = find_foreign_replica(group);
+    return foreign_id < 0 ? NULL
+                          : arena_printf(arena,
+                                         "broker %d runs Apache Kafka or 0.13.0, and could not end "
+                                         "a pause if it became the group's coordinator",
+                                         (int)foreign_id);
+}
+
+static struct string_set topics_of(const struct reset_offsets_request *request)
+{
+    struct string_set names = {};
+    FOR_EACH_ITEM(topic, request->topics) {
+        string_set_add(&names, topic->name);
+    }
+    return names;
 }
 
 /* Begins or prolongs the pause. The subscription is where a withdrawal is stored, so a topic gets
  * one even if no member subscribes to it. */
 static enum kafka_error pause_group(struct group *group, struct coordinator_call *call)
 {
-    const struct reset_offsets_request *request = call->request;
     bool was_held = withdrawal_is_held(group);
-    struct string_set names = {};
-    FOR_EACH_ITEM(topic, request->topics) {
-        string_set_add(&names, topic->name);
-    }
+    struct string_set names = topics_of(call->request);
     enum kafka_error error = subscriptions_require(group, &names);
     if (error == KAFKA_NONE) {
         error = withdrawal_hold(group, &names, RESET_PAUSE_MS);
@@ -154,7 +178,7 @@ static enum kafka_error prepare_group(struct group *group, struct coordinator_ca
     }
     group_finish_load(group);
     bool is_empty = group->type->summarize(group).empty;
-    const char *obstacle = find_obstacle(group, is_empty);
+    const char *obstacle = find_obstacle(group, is_empty, call->arena);
     if (request->step == RESET_STEP_RESUME && !request->validate_only) {
         withdrawal_resume(group);
     }
@@ -169,9 +193,25 @@ static enum kafka_error prepare_group(struct group *group, struct coordinator_ca
     return KAFKA_NONE;
 }
 
+/* The fence precedes the offsets in the log, so no coordinator loads the offsets without it. */
+static enum kafka_error end_pause(struct group *group, const struct coordinator_call *call)
+{
+    struct string_set names = topics_of(call->request);
+    enum kafka_error error = withdrawal_fence_members(group, &names);
+    string_set_free(&names);
+    withdrawal_resume(group);
+    return error;
+}
+
 static void store_offsets(struct groups *service, struct group *group,
                           struct coordinator_call *call)
 {
+    enum kafka_error error = group != NULL ? end_pause(group, call) : KAFKA_NONE;
+    if (error != KAFKA_NONE) {
+        fail(call, error);
+        coordinator_call_done(call);
+        return;
+    }
     const struct reset_offsets_request *request = call->request;
     const struct reset_offsets_response *response = call->response;
     const int64_t *old = response->offsets.items;
@@ -190,10 +230,6 @@ static void store_offsets(struct groups *service, struct group *group,
                       "reset the offsets of group %s in topic %.*s: partition %s", group_id,
                       (int)topic->name.size, topic->name.data, (const char *)list.data);
         }
-    }
-    if (group != NULL) {
-        withdrawal_fence_members(group);
-        withdrawal_resume(group);
     }
     group_commit_reset(service, call, &audit, fail);
 }

@@ -16,7 +16,8 @@ struct group;
  * first_topic_id, first_partition_count
  *                    The partitions that existed when the group began to subscribe. The ID is zero
  *                    if there were none.
- * assigned_topic_id  The topic in which members may have positions, or zero.
+ * assigned_topic_id  The topic in which members may have positions, or zero. During a withdrawal it
+ *                    is an ID that no topic has (withdrawal.c).
  * since_ms           image_timestamp_ms() when the entry was made, which is on the clock of
  *                    image_partition.birth_ms.
  * last_commit_ms     The Unix time of a commit to a topic that has since been deleted, or 0. The

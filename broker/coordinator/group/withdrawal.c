@@ -19,10 +19,45 @@ bool withdrawal_is_due(const struct subscription *entry, const struct image_topi
            !uuid_equal(&entry->stored.assigned_topic_id, &topic->id);
 }
 
-/* Stores as the assigned topic of each name its current topic or, with `is_withdrawn`, an ID that
- * no topic has. That keeps the withdrawal due even if the deleted topic is undeleted meanwhile. */
+/* While a withdrawal is due, the assigned topic is an ID that no topic has, so it stays due even if
+ * a deleted topic is undeleted meanwhile. With this one, no position is valid. */
+static struct uuid fenced_id(UNUSED const struct subscription *entry,
+                             UNUSED const struct image_topic *topic)
+{
+    return uuid_from_number(1);
+}
+
+/* With this one, the positions in `topic` are still valid, but not those in a successor. */
+static struct uuid open_id(const struct image_topic *topic)
+{
+    struct uuid id = topic->id;
+    FOR_EACH_MUTABLE(byte, id.bytes, ARRAY_LENGTH(id.bytes)) {
+        *byte = (uint8_t)~*byte;
+    }
+    return id;
+}
+
+static bool has_invalid_positions(const struct subscription *entry, const struct image_topic *topic)
+{
+    struct uuid open = open_id(topic);
+    return withdrawal_is_due(entry, topic) && !uuid_equal(&entry->stored.assigned_topic_id, &open);
+}
+
+static struct uuid due_id(const struct subscription *entry, const struct image_topic *topic)
+{
+    return topic == NULL || has_invalid_positions(entry, topic) ? fenced_id(entry, topic)
+                                                                : open_id(topic);
+}
+
+static struct uuid current_id(UNUSED const struct subscription *entry,
+                              const struct image_topic *topic)
+{
+    return topic != NULL ? topic->id : uuid_zero();
+}
+
 static enum kafka_error store_assigned(struct group *group, const struct string_set *names,
-                                       bool is_withdrawn)
+                                       struct uuid (*choose_id)(const struct subscription *entry,
+                                                                const struct image_topic *topic))
 {
     struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
     batch.account = group->charge.owned.account;
@@ -32,9 +67,7 @@ static enum kafka_error store_assigned(struct group *group, const struct string_
         const struct image_topic *topic = groups_find_topic(group->shard->service, name);
         if (entry != NULL) {
             struct group_subscription_value value = entry->stored;
-            value.assigned_topic_id = is_withdrawn    ? uuid_from_number(1)
-                                      : topic != NULL ? topic->id
-                                                      : uuid_zero();
+            value.assigned_topic_id = choose_id(entry, topic);
             subscription_store_write(&batch, wire_str(group->id), name, &value);
         }
         if (coordinator_batch_is_full(&batch)) {
@@ -46,12 +79,12 @@ static enum kafka_error store_assigned(struct group *group, const struct string_
 
 enum kafka_error withdrawal_store_end(struct group *group, const struct string_set *topics)
 {
-    return store_assigned(group, topics, false);
+    return store_assigned(group, topics, current_id);
 }
 
 enum kafka_error withdrawal_store_due(struct group *group, const struct string_set *topics)
 {
-    return store_assigned(group, topics, true);
+    return store_assigned(group, topics, due_id);
 }
 
 static enum kafka_error end_withdrawal(struct group *group)
@@ -73,25 +106,16 @@ static bool on_removal_timer(struct coordinator_timer *timer)
            end_withdrawal(group) == KAFKA_NONE;
 }
 
-static void add_copy(struct string_set *set, struct wire_str name)
-{
-    if (!string_set_contains(set, name)) {
-        name.data =
-            memcpy(arena_alloc(&set->arena, (size_t)name.size + 1), name.data, (size_t)name.size);
-        string_set_add(set, name);
-    }
-}
-
 static void add_copies(struct string_set *set, const struct string_set *names)
 {
     for (const struct string_set_entry *next = names->entries; next != NULL;) {
-        add_copy(set, string_set_next(&next));
+        struct wire_str name = string_set_next(&next);
+        if (!string_set_contains(set, name)) {
+            name.data = memcpy(arena_alloc(&set->arena, (size_t)name.size + 1), name.data,
+                               (size_t)name.size);
+            string_set_add(set, name);
+        }
     }
-}
-
-static struct wire_str key_of(const struct image_topic *topic)
-{
-    return (struct wire_str){(const char *)&topic->id, sizeof topic->id};
 }
 
 enum kafka_error withdrawal_begin(struct group *group, const struct string_set *topics,
@@ -105,7 +129,6 @@ enum kafka_error withdrawal_begin(struct group *group, const struct string_set *
     add_copies(&next->topics, topics);
     if (group->withdrawal != NULL) {
         next->cause_ms = MAX(cause_ms, group->withdrawal->cause_ms);
-        add_copies(&next->open_topics, &group->withdrawal->open_topics);
     }
     withdrawal_free(group);
     group->withdrawal = next;
@@ -123,11 +146,17 @@ bool withdrawal_covers(const struct group *group, struct wire_str topic)
 
 bool withdrawal_fences(const struct group *group, const struct image_topic *topic)
 {
-    bool is_open = group->withdrawal != NULL &&
-                   string_set_contains(&group->withdrawal->open_topics, key_of(topic));
-    return !is_open &&
-           withdrawal_is_due(subscription_store_find(group, wire_str(topic->name)), topic) &&
-           withdrawal_is_possible(group);
+    return has_invalid_positions(subscription_store_find(group, wire_str(topic->name)), topic) &&
+           (withdrawal_is_possible(group) ||
+            env_now_ms(group->shard->service->env) < group->removed_member_until_ms);
+}
+
+/* An empty group is fenced only briefly, because its next consumer may assign its own partitions.
+ */
+void withdrawal_note_removed_member(struct group *group)
+{
+    enum { REJOIN_MS = 60'000 };
+    group->removed_member_until_ms = env_now_ms(group->shard->service->env) + REJOIN_MS;
 }
 
 enum kafka_error withdrawal_advance(struct group *group)
@@ -156,7 +185,6 @@ void withdrawal_free(struct group *group)
     if (group->withdrawal != NULL) {
         coordinator_timer_cancel(&group->withdrawal->removal);
         string_set_free(&group->withdrawal->topics);
-        string_set_free(&group->withdrawal->open_topics);
         MEM_FREE_AND_NULL(group->withdrawal);
     }
 }
@@ -168,36 +196,26 @@ bool withdrawal_can_pause(const struct group *group)
            (protocol->can_pause == NULL || protocol->can_pause(group));
 }
 
-/* A topic for which a withdrawal is already due stays fenced: it may have been recreated, or reset
- * by an earlier coordinator. */
 static enum kafka_error add_topics(struct group *group, const struct string_set *topics)
 {
     const struct groups *service = group->shard->service;
-    struct string_set open = {};
     bool is_covered = true;
-    for (const struct string_set_entry *next = topics->entries; next != NULL;) {
+    for (const struct string_set_entry *next = topics->entries; next != NULL && is_covered;) {
         struct wire_str name = string_set_next(&next);
-        const struct image_topic *topic = groups_find_topic(service, name);
-        ASSERT(topic != NULL);
-        if (!withdrawal_is_due(subscription_store_find(group, name), topic)) {
-            string_set_add(&open, key_of(topic));
-        }
-        is_covered = is_covered && withdrawal_covers(group, name);
+        is_covered = withdrawal_covers(group, name) &&
+                     withdrawal_is_due(subscription_store_find(group, name),
+                                       groups_find_topic(service, name));
     }
-    enum kafka_error error = KAFKA_NONE;
-    if (!is_covered || open.entries != NULL) {
-        struct string_set all = {};
-        add_copies(&all, topics);
-        if (group->withdrawal != NULL) {
-            add_copies(&all, &group->withdrawal->topics);
-        }
-        error = withdrawal_begin(group, &all, env_now_ms(service->env));
-        string_set_free(&all);
+    if (is_covered) {
+        return KAFKA_NONE;
     }
-    if (error == KAFKA_NONE) {
-        add_copies(&group->withdrawal->open_topics, &open);
+    struct string_set all = {};
+    add_copies(&all, topics);
+    if (group->withdrawal != NULL) {
+        add_copies(&all, &group->withdrawal->topics);
     }
-    string_set_free(&open);
+    enum kafka_error error = withdrawal_begin(group, &all, env_now_ms(service->env));
+    string_set_free(&all);
     return error;
 }
 
@@ -223,15 +241,23 @@ bool withdrawal_is_paused(const struct group *group, const char **awaited)
     return withdrawal_is_held(group) && group->type->withdrawal->is_paused(group, awaited);
 }
 
-void withdrawal_fence_members(struct group *group)
+enum kafka_error withdrawal_fence_members(struct group *group, const struct string_set *topics)
 {
     const struct withdrawal_protocol *protocol = group->type->withdrawal;
     if (protocol != NULL && protocol->store_empty != NULL && group->type->summarize(group).empty) {
         protocol->store_empty(group);
     }
-    if (group->withdrawal != NULL) {
-        string_set_free(&group->withdrawal->open_topics);
+    struct string_set due = {};
+    for (const struct string_set_entry *next = topics->entries; next != NULL;) {
+        struct wire_str name = string_set_next(&next);
+        if (withdrawal_is_due(subscription_store_find(group, name),
+                              groups_find_topic(group->shard->service, name))) {
+            string_set_add(&due, name);
+        }
     }
+    enum kafka_error error = store_assigned(group, &due, fenced_id);
+    string_set_free(&due);
+    return error;
 }
 
 void withdrawal_resume(struct group *group)

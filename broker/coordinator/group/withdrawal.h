@@ -12,11 +12,11 @@
  * partitions of a task, so its members are removed instead, and join again.
  *
  * A reset holds the withdrawal, which then does not end. The members' positions are still valid, so
- * their commits are accepted until the reset has stored its offsets.
+ * their commits are accepted until the reset fences them. The subscriptions store that too.
  *
  * Failure modes: a member that does not answer is removed by its usual timeouts. When the
  * coordinator or the group's type changes, only the subscriptions remain. The withdrawal then
- * begins again, without a hold, and refuses all commits. */
+ * begins again, without a hold. */
 #pragma once
 
 #include "broker/coordinator/group/group_internal.h"
@@ -31,9 +31,8 @@ struct withdrawal {
     int64_t
         next_check_ms; /* For a protocol whose `is_released` is too costly for each heartbeat. */
     bool is_for_reset;
-    int64_t held_until_ms;         /* Monotonic, or 0. */
-    int32_t paused_epoch;          /* The group epoch that `pause` has begun, or 0. */
-    struct string_set open_topics; /* The IDs of the topics whose commits are still accepted. */
+    int64_t held_until_ms; /* Monotonic, or 0. */
+    int32_t paused_epoch;  /* The group epoch that `pause` has begun, or 0. */
 };
 
 /* How a group type takes partitions from its members. It leaves out of its assignments whatever
@@ -68,11 +67,11 @@ struct withdrawal_protocol {
 /* Returns true if the group has members, and they can follow a withdrawal. */
 bool withdrawal_is_possible(const struct group *group);
 bool withdrawal_needs_removal(const struct group *group); /* The withdrawal must be possible. */
-/* Returns true if the members may have positions that are not valid in `topic`, the current topic
- * of the subscription's name. Both may be NULL. */
+/* Returns true if the members must give up their positions in `topic`, the current topic of the
+ * subscription's name. Both may be NULL. */
 bool withdrawal_is_due(const struct subscription *entry, const struct image_topic *topic);
-/* These store that a withdrawal of the topics is due, or no longer is. The errors are those of
- * coordinator_append. */
+/* These store that a withdrawal of the topics is due, or no longer is. The first leaves valid
+ * positions valid. The errors are those of coordinator_append. */
 enum kafka_error withdrawal_store_due(struct group *group, const struct string_set *topics);
 enum kafka_error withdrawal_store_end(struct group *group, const struct string_set *topics);
 /* Stores that a withdrawal is due, and replaces the group's, if it has one. It must be possible.
@@ -83,6 +82,9 @@ enum kafka_error withdrawal_begin(struct group *group, const struct string_set *
 bool withdrawal_covers(const struct group *group, struct wire_str topic);
 /* Returns true if a commit to the topic may be a position that the withdrawal invalidates. */
 bool withdrawal_fences(const struct group *group, const struct image_topic *topic);
+/* Call this when a member is told that it is unknown. aiokafka then commits its positions without
+ * a generation, which an empty group would accept: 100 would replace the 40 of a reset. */
+void withdrawal_note_removed_member(struct group *group);
 /* Ends the withdrawal, if there is one, it is not held, and the members have released its
  * partitions. The errors are those of coordinator_append. */
 enum kafka_error withdrawal_advance(struct group *group);
@@ -99,7 +101,8 @@ enum kafka_error withdrawal_hold(struct group *group, const struct string_set *t
 bool withdrawal_is_held(const struct group *group);
 /* Returns true if the withdrawal is held, and the protocol's `is_paused` agrees. */
 bool withdrawal_is_paused(const struct group *group, const char **awaited);
-/* Call this before a reset appends its offsets to a group that is paused or empty. */
-void withdrawal_fence_members(struct group *group);
+/* Call this before a reset appends its offsets to a group that is paused or empty. The errors are
+ * those of coordinator_append. */
+enum kafka_error withdrawal_fence_members(struct group *group, const struct string_set *topics);
 /* Ends the hold, if there is one. */
 void withdrawal_resume(struct group *group);
