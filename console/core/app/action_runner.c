@@ -70,10 +70,17 @@ static void finish(struct runner *p)
     session_stop(&p->session);
 }
 
+/* A waiting step that could not be continued later, such as the pause of a group for a reset, is
+ * asked to stop instead, so that it cleans up and has an outcome. A second signal does not wait. */
 static void on_interrupt(void *ctx, int number)
 {
     struct runner *p = ctx;
     (void)number;
+    if (p->executor.request.progress[0] != '\0' && p->action->spec.ops->replay.resume == NULL &&
+        !p->action->stop) {
+        p->action->stop = true;
+        return;
+    }
     p->run->interrupted = true;
     finish(p);
 }

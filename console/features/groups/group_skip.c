@@ -22,6 +22,7 @@
 #include "console/features/groups/dead_letters.h"
 #include "console/features/groups/kinds.h"
 #include "console/features/groups/reset_offsets.h"
+#include "console/features/groups/running_group.h"
 
 #define DETAIL_PREFIX "copies in "
 
@@ -425,6 +426,9 @@ static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
         describe_readers(plan, m, d);
     }
     PLAN_DETAIL(plan, "commit", "while the group is paused, or else as soon as it has no members");
+    if (g->member_count > 0) {
+        running_group_warn_uncommitted(plan, m, g);
+    }
     return true;
 }
 

@@ -428,11 +428,16 @@ static void add_row(struct planner *pl, const struct partition_offset *to)
 }
 
 /* Returns the offset by which an undo judges whether someone else has changed it since. Progress is
- * no such change for a group that was reset while it ran. */
+ * no such change for a group that was reset while it ran. If that group went from 100 back to 40,
+ * and is at 500 by now, it has undone the reset itself: 100 would repeat another 400 records. */
 static int64_t find_undone_offset(const struct planner *pl, const struct action_row *row)
 {
     int64_t committed = committed_offsets_find(pl->group, row->topic, row->partition);
-    return pl->restores_moved ? MIN(committed, row->after) : committed;
+    if (!pl->restores_moved) {
+        return committed;
+    }
+    return row->after < row->before && committed >= row->before ? row->before
+                                                                : MIN(committed, row->after);
 }
 
 static void add_undo_rows(struct planner *pl)
@@ -547,7 +552,9 @@ static void validate_targets(const struct planner *pl)
     } else if (overshoots(pl)) {
         text_add(plan->notice, "Cannot reset: %s. To skip all records, use latest.", pl->overshoot);
     } else if (plan->change_count == 0) {
-        PLAN_NOTHING_TO_DO(plan, "all offsets are already at the target.");
+        PLAN_NOTHING_TO_DO(plan, "%s",
+                           pl->restores_moved ? "the group has reached its former offsets again."
+                                              : "all offsets are already at the target.");
     } else {
         plan->possible = true;
     }
@@ -625,6 +632,7 @@ static void warn_about_state(const struct planner *pl)
         PLAN_NOTE(plan,
                   "The consumers keep running. They give up the topics for a few seconds, and "
                   "then continue at the new offsets.");
+        running_group_warn_uncommitted(plan, pl->model, pl->group);
     } else if (pl->method == RESET_AT_ONCE && pl->group->member_count > 0) {
         PLAN_NOTE(plan, "No member subscribes to these topics, so the group keeps running. An undo "
                         "requires stopping its consumers.");
@@ -871,16 +879,24 @@ static void on_probe(void *ctx, UNUSED const struct admin_result *result)
     send_changes(r, r->data);
 }
 
+/* The group was at 10 in the preview of `+5`, and has committed 500 since. The user wanted to pass
+ * over records, not to repeat 485. The same holds for `latest`, and for the undo of a replay. */
+static bool only_advances(const struct action_spec *spec)
+{
+    const struct reset *reset = spec->data;
+    return reset->target == TO_LATEST || (reset->target == TO_SHIFT && reset->value > 0) ||
+           undoes_pause(spec);
+}
+
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct reset_plan *data = a->plan.data;
     if (data->method != RESET_AT_ONCE) {
-        const struct reset *reset = a->spec.data;
         commit_when_ready_start(
             r, a,
             &(struct commit_when_ready){.type = data->type->id,
                                         .may_pause = data->method == RESET_IN_PAUSE,
-                                        .only_advances = reset->target == TO_LATEST,
+                                        .only_advances = only_advances(&a->spec),
                                         .refusal = "Not reset",
                                         .earlier_work = ""});
         return;

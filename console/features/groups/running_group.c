@@ -5,6 +5,7 @@
 #include "console/client/admin/private_apis.h"
 #include "console/client/config/cluster_context.h"
 #include "console/core/snapshot/groups/group_type.h"
+#include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/reset_offsets.h"
 
 /* The data of the query. */
@@ -55,6 +56,34 @@ bool running_group_can_pause(const struct action_spec *spec)
 {
     const struct admin_result *result = result_of(spec);
     return result != NULL && !admin_failed(result) && !running_group_must_stop(spec);
+}
+
+void running_group_warn_uncommitted(struct action_plan *plan, const struct model *m,
+                                    const struct model_group *g)
+{
+    for (int i = 0; i < plan->row_count; i += action_rows_of_topic(plan, i)) {
+        const struct model_topic *t = model_find_topic(m, plan->rows[i].topic);
+        if (t == NULL) {
+            continue;
+        }
+        int count = 0;
+        FOR_EACH(p, t->partitions, t->partition_count) {
+            count += committed_offsets_find(g, t->name, p->partition) == MODEL_NONE;
+        }
+        int row_count = action_rows_of_topic(plan, i);
+        FOR_EACH(row, &plan->rows[i], row_count) {
+            count -= committed_offsets_find(g, t->name, row->partition) == MODEL_NONE;
+        }
+        if (count > 0) {
+            advice_add(action_add_notice(plan),
+                       "Consumers with auto.offset.reset=latest miss what arrives during the pause "
+                       "in %d partition%s without a commit. For them, first run: barnabas group "
+                       "reset %s current %s",
+                       count, text_plural(count), ADVICE_NAME(g->group),
+                       ADVICE_NAME_AFTER(g->group, t->name));
+            return;
+        }
+    }
 }
 
 void running_group_refuse(struct action_plan *plan, const struct action_spec *spec,

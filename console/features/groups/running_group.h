@@ -16,6 +16,10 @@ bool running_group_awaits_answer(const struct action_spec *spec, const struct mo
 bool running_group_can_pause(const struct action_spec *spec);
 /* Returns true if the coordinator knows of consumers that must stop. They need not be members. */
 bool running_group_must_stop(const struct action_spec *spec);
+/* Warns about the partitions of the plan's topics that have no commit, and get none. A pause takes
+ * them away too, and their next owner starts where auto.offset.reset says. */
+void running_group_warn_uncommitted(struct action_plan *plan, const struct model *m,
+                                    const struct model_group *g);
 /* Writes the notice of a reset that the group's consumers prevent, with the ways out. */
 void running_group_refuse(struct action_plan *plan, const struct action_spec *spec,
                           const struct model_group *g);

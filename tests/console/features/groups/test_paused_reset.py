@@ -1,6 +1,7 @@
 """Tests `group reset`, `group skip` and their undo on a group with members."""
 
 import json
+import signal
 import threading
 
 import pytest
@@ -49,8 +50,9 @@ class Member:
         self.thread.join()
 
 
-def commit(conn, offset, **identity):
-    topics = [{'Name': 'orders', 'Partitions': [{'PartitionIndex': 0, 'CommittedOffset': offset}]}]
+def commit(conn, offset, leader_epoch=-1, **identity):
+    partition = {'PartitionIndex': 0, 'CommittedOffset': offset, 'CommittedLeaderEpoch': leader_epoch}
+    topics = [{'Name': 'orders', 'Partitions': [partition]}]
     response = conn.call('OffsetCommit', 9, GroupId='g', Topics=topics, **identity)
     assert response['Topics'][0]['Partitions'][0]['ErrorCode'] == 0
 
@@ -100,10 +102,38 @@ def test_a_position_ahead_of_the_commit_is_reset_too(node, member):
 
 
 @pytest.mark.slow
-def test_latest_never_goes_back(node, member):
+@pytest.mark.parametrize('target', ['latest', '+5'])
+def test_a_step_forward_never_goes_back(node, member, target):
     member.position = 25
-    node.command('group', 'reset', 'g', 'latest', '--confirm', 'g')
+    node.command('group', 'reset', 'g', target, '--confirm', 'g')
     member.await_starts(12, 25)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('has_committed', [True, False])
+def test_the_undo_of_a_finished_replay_repeats_nothing(node, member, has_committed):
+    node.command('group', 'reset', 'g', '3', '--confirm', 'g')
+    member.await_starts(12, 3)
+    member.position = 18
+    if has_committed:
+        commit(node.broker(1).connect(), 18, MemberId='m', GenerationIdOrMemberEpoch=member.epoch)
+    output = node.command('change', 'undo', 'last', '--confirm', 'g')
+    assert ('has reached its former offsets again' in output) == has_committed
+    assert committed(node.broker(1).connect()) == 18
+
+
+@pytest.mark.slow
+def test_the_preview_names_other_partitions_without_a_commit(node):
+    node.command('topic', 'create', 'wide', '3')
+    with node.broker(1).connect() as conn:
+        wait_for('the record', lambda: conn.produce('wide', {0: batch_of([b'order'])})[0][0] == 0)
+    node.command('group', 'reset', 'g', '0', 'wide:0')
+    member = Member(node.broker(1), position=12)
+    for command in ('reset', 'g', '1', 'wide:0'), ('skip', 'g', 'wide:0', '0'):
+        preview = node.command('group', *command, '--dry-run')
+        assert 'in 2 partitions without a commit. For them, first run: barnabas group reset g current wide' in preview
+    assert 'without a commit' not in node.command('group', 'reset', 'g', 'current', 'wide', '--dry-run')
+    member.stop()
 
 
 @pytest.mark.slow
@@ -127,6 +157,19 @@ def test_the_group_goes_on_after_a_timeout(node, member):
 
 
 @pytest.mark.slow
+def test_an_interrupt_ends_the_pause(node, member):
+    member.hangs = True
+    with start_console(node, 'group', 'reset', 'g', '3', '--confirm', 'g') as process:
+        assert any('pausing the group' in line for line in process.stdout)
+        process.send_signal(signal.SIGINT)
+        assert 'the operator stopped the wait, and the offset has not moved' in process.stdout.read()
+    assert process.returncode == 1
+    assert 'interrupted' not in node.command('change', 'list')
+    member.hangs = False
+    member.await_starts(12, 12)
+
+
+@pytest.mark.slow
 def test_what_a_pause_cannot_do_waits_for_a_stop(node, member):
     assert 'add --when-stopped' in refusal_of(node, 'group', 'reset', 'g', 'none', '--confirm', 'g')
     assert 'add --when-stopped' in refusal_of(node, 'group', 'reset', 'g', '3', '--confirm', 'g', '--standard-apis')
@@ -139,9 +182,19 @@ def test_what_a_pause_cannot_do_waits_for_a_stop(node, member):
 
 
 @pytest.mark.slow
-def test_a_consumer_without_membership_must_stop(node):
+def test_a_connected_tool_does_not_prevent_a_reset(node):
     with node.broker(1).connect() as conn:
         commit(conn, 15)
+        node.command('group', 'reset', 'g', '3')
+        assert committed(conn) == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('leader_epochs', [[0], [-1, -1]])
+def test_a_consumer_without_membership_must_stop(node, leader_epochs):
+    with node.broker(1).connect() as conn:
+        for leader_epoch in leader_epochs:
+            commit(conn, 15, leader_epoch)
         assert 'a client that is not a member commits' in refusal_of(node, 'group', 'reset', 'g', '3', '--confirm', 'g')
         process = start_console(node, 'group', 'reset', 'g', '3', '--when-stopped')
         assert any('stop its consumers' in line for line in process.stdout)
