@@ -6,7 +6,9 @@
 #include "common/wire/messages/create_topics.h"
 #include "common/wire/messages/incremental_alter_configs.h"
 #include "common/wire/messages/offset_commit.h"
+#include "common/wire/messages/reset_offsets.h"
 #include "common/wire/mirror.h"
+#include "common/wire/reset_step.h"
 
 #define MIRROR_TOPIC  "mirror-0"
 #define MIRROR_SOURCE "far/AAAAAAAAAAAAAAAAAAAABw"
@@ -190,6 +192,16 @@ static void aim_at_mirror_topic(struct run *run, int16_t key, void *request,
         (struct wire_records){arena_dup(&run->arena, out.data, out.size), (int32_t)out.size, NULL};
 }
 
+/* ResetOffsets needs both the name and the ID of a topic, and stores only over the expected offset.
+ * Generated commits have the offset 1. */
+static void complete_reset(const struct run *run, struct reset_offsets_request *request,
+                           const struct step *step)
+{
+    request->step = (int8_t)(step->inner_edits % RESET_STEP_COUNT);
+    request->topics.items->topic_id = run->broker->topic_ids[0];
+    request->topics.items->partitions.items->expected_offset = step->client - 1;
+}
+
 static void *make_request(struct run *run, struct client *c, const struct step *step,
                           const struct recipe *recipe)
 {
@@ -212,6 +224,9 @@ static void *make_request(struct run *run, struct client *c, const struct step *
     client_requests_complete(&c->state, recipe->key, request, &editor, step->inner_edits % 3);
     if (recipe->alternative != NULL && str_equal(recipe->alternative->field, "mirror")) {
         aim_at_mirror_topic(run, recipe->key, request.at, &editor);
+    }
+    if (recipe->key == WIRE_RESET_OFFSETS) {
+        complete_reset(run, request.at, step);
     }
     if (step->inner_edits > 0 &&
         (recipe->key == WIRE_INCREMENTAL_ALTER_CONFIGS || recipe->key == WIRE_ALTER_CONFIGS ||
