@@ -338,6 +338,26 @@ static bool is_underfilled(const struct search *s, int to)
     return n->load[BYTES] == 0 && !has_room(n, p->mean_size_bytes, LIMIT_HYSTERESIS);
 }
 
+/* Each topic starts at another partition. Topics often have the same layout, so a fill that moved
+ * the first partition of each would take all its leaders from one broker. */
+static int64_t turn_in_topic(const struct item *it)
+{
+    uint32_t start = ((uint32_t)it->partition->topic * UINT32_C(2654435761)) >> 16;
+    return (it - it->topic->items + start) % it->topic->item_count;
+}
+
+/* Interleaves the topics in proportion to their sizes. A fill ends when the broker has its share of
+ * the bytes. If it took topic after topic, and the first ones gave it larger partitions than
+ * average, the last topic would get far less than its share. */
+static int interleave_topics(const void *a, const void *b)
+{
+    const struct item *x = *(struct item *const *)a;
+    const struct item *y = *(struct item *const *)b;
+    int64_t x_place = (2 * turn_in_topic(x) + 1) * y->topic->item_count;
+    int64_t y_place = (2 * turn_in_topic(y) + 1) * x->topic->item_count;
+    return x_place != y_place ? (x_place < y_place ? -1 : 1) : (x > y) - (x < y);
+}
+
 void planner_balance_replicas(struct planner *p)
 {
     static const struct rule topics_first[] = {{2, false, 1},  {2, false, 0.001}, {2, false, 0},
@@ -345,7 +365,10 @@ void planner_balance_replicas(struct planner *p)
     static const struct rule bytes_first[] = {
         {2, true, 0.5}, {1, true, 0.5}, {1, true, 0}, {INT_MIN / 2, true, 0}};
     /* Moving large partitions evens out bytes soonest, but a new broker must not get only those. */
-    planner_select(p, may_change, p->goal.kind == PLACEMENT_BYTES ? planner_largest_first : NULL);
+    planner_select(p, may_change,
+                   p->goal.kind == PLACEMENT_BYTES  ? planner_largest_first
+                   : p->goal.kind == PLACEMENT_FILL ? interleave_topics
+                                                    : NULL);
     struct search s = begin_search(p);
     group_destinations(&s);
     if (p->goal.kind == PLACEMENT_BYTES) {

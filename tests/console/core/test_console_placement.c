@@ -170,17 +170,12 @@ static struct imbalance measure(const struct model *m, struct shape s, int broke
     return out;
 }
 
-static int uneven_checks;
-static int topic_outliers;
-
 static void check_balance(const struct model *m, struct shape s, int brokers)
 {
     struct imbalance is = measure(m, s, brokers);
     /* Racks of different sizes can rule out an even load. */
     if (s.racks == 0) {
-        CHECK(s.uneven || is.topic <= 2);
-        uneven_checks += s.uneven;
-        topic_outliers += is.topic > 2;
+        CHECK(is.topic <= 2);
         CHECK(s.uneven || is.bytes <= 0.15);
         leader_checks += s.factor > 1;
         leader_outliers += s.factor > 1 && is.leaders > 0.15;
@@ -223,10 +218,7 @@ static void test_random_clusters(void **state)
     }
     /* A drain or spread changes only the leaders of moved partitions, which is not always enough.
      */
-    assert_in_range(leader_outliers, 0, leader_checks / 20);
-    /* With partitions of uneven sizes, a fill can reach its share of bytes before that of a topic.
-     */
-    assert_in_range(topic_outliers, 0, uneven_checks / 40);
+    assert_in_range(leader_outliers, 0, leader_checks / 50);
 }
 
 /* Barnabas 0.1.0 gave the fifth broker a replica of all 27 partitions that had data. */
