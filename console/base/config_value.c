@@ -11,7 +11,8 @@ enum config_unit config_value_unit(const char *name)
         return CONFIG_UNIT_MS;
     }
     bool is_size = ends_with(name, ".bytes") || ends_with(name, ".throttled.rate") ||
-                   ends_with(name, ".bytes.per.second");
+                   strstr(name, ".bytes.per.") != NULL || ends_with(name, ".buffer.size") ||
+                   ends_with(name, ".chunk.size") || ends_with(name, ".receive.size");
     return is_size ? CONFIG_UNIT_BYTES : CONFIG_UNIT_NONE;
 }
 

@@ -6,6 +6,7 @@
 #include "console/core/app/output/print_contexts.h"
 #include "console/core/app/prompt_options.h"
 #include "console/core/engine/action_ops.h"
+#include "console/core/engine/selection.h"
 #include "console/core/feature.h"
 #include "console/core/position.h"
 #include "console/core/ui/commands.h"
@@ -103,7 +104,8 @@ static const char *placeholder_of(typeof(action_spec_set_topic) *set)
     } setters[] = {{action_spec_set_topic, "TOPIC"},
                    {action_spec_set_partition, "TOPIC-PARTITION"},
                    {action_spec_set_group, "GROUP"},
-                   {action_spec_set_broker, "BROKER"}};
+                   {action_spec_set_broker, "BROKER"},
+                   {selection_parse_brokers, "BROKER"}};
     auto found = ARRAY_FIND(setter, setters, ARRAY_LENGTH(setters), setter->set == set);
     ASSERT(found != nullptr); /* A command with any other must state its synopsis. */
     return found->placeholder;

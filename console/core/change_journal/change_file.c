@@ -373,6 +373,7 @@ static int64_t read_head(struct change_entry *r, const json_t *o)
     r->group = string_of(&r->arena, o, "group");
     r->topic = string_of(&r->arena, o, "topic");
     r->broker = id_of(number_of(o, "broker"));
+    r->brokers = brokers_of(&r->arena, o, "brokers");
     r->started_ms = number_of(o, "time_ms");
     r->reversible = json_is_true(json_object_get(o, "reversible"));
     r->irreversible = string_of(&r->arena, o, "irreversible_reason");

@@ -19,6 +19,7 @@
 #include "console/base/json_strings.h"
 #include "console/core/change_journal/change_file.h"
 #include "console/core/engine/intent.h"
+#include "console/core/engine/selection.h"
 #include "console/core/engine/undo.h"
 
 enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
@@ -38,6 +39,7 @@ struct change_journal {
     /* If a resume or undo finds nothing to change, the original action is marked as finished in the
      * journal. This is the id of the last such action, kept to avoid marking it twice. */
     char last_closed_id[ACTION_ENTRY_ID_BYTES];
+    bool has_undo; /* See change_journal_has_undo(). */
     char root[STATE_PATH_BYTES];
     int procedure_fd; /* -1 unless a procedure or a direct write is open. */
     char procedure_id[ACTION_ENTRY_ID_BYTES];
@@ -159,6 +161,9 @@ static json_t *head_of(const struct change_journal *l, const struct action *a)
     change_file_set(o, "parent", json_text_encode(change_journal_procedure_id(l)));
     change_file_set(o, "undoes", json_text_encode(undone_id(a)));
     change_file_set(o, "broker", json_integer(from != NULL ? from->broker : a->spec.broker));
+    if (selection_has_several_brokers(&a->spec)) {
+        change_file_set(o, "brokers", change_file_brokers(SELECTED_BROKERS(&a->spec)));
+    }
     change_file_set(o, "group", json_text_encode(a->spec.group));
     change_file_set(o, "topic", json_text_encode(a->spec.topic));
     change_file_set(o, "rows", json_integer(a->plan.row_count));
@@ -296,9 +301,9 @@ static json_t *changes_of(const struct action *a, const bool *failed)
 {
     json_t *list = json_array();
     if (a->batch.phase == ACTION_PHASE_HEALING) {
-        json_array_append_new(
-            list, json_pack("{ss sI}", "name", intent_request_text(a->plan.healing, TEXT_BUFFER),
-                            "max_bytes_per_second", (json_int_t)a->plan.healing->rate));
+        const char *name = intent_request_text(a->plan.healing, &a->spec, TEXT_BUFFER);
+        json_array_append_new(list, json_pack("{ss sI}", "name", name, "max_bytes_per_second",
+                                              (json_int_t)a->plan.healing->rate));
     }
     if (a->throttle.updating) {
         for (int i = 0; i < a->throttle.update.row_count; i++) {
@@ -582,6 +587,13 @@ static bool has_final_status(const struct action *a)
     return a->result == ACTION_DONE || !is_resume(a);
 }
 
+static void note_last_change(struct change_journal *l, const struct action *a)
+{
+    if (a->result != ACTION_REJECTED && a->result != ACTION_NOT_SENT) {
+        l->has_undo = action_reversible(a) && undone_id(a) == NULL;
+    }
+}
+
 void change_journal_write_outcome(struct change_journal *l, const struct action *a)
 {
     bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
@@ -596,6 +608,7 @@ void change_journal_write_outcome(struct change_journal *l, const struct action 
     if (!ended || !is_written(l, a)) {
         return;
     }
+    note_last_change(l, a);
     if (a->intent.is_stored) {
         if (a->intent.is_cancelled || (a->result == ACTION_DONE && a->plan.needs_verification)) {
             if (!is_resume(a)) {
@@ -616,6 +629,11 @@ void change_journal_write_outcome(struct change_journal *l, const struct action 
         end_earlier(l, a, undone_id(a), "partly undone", NULL);
     }
     close_plan_file(l);
+}
+
+bool change_journal_has_undo(const struct change_journal *l)
+{
+    return l != NULL && l->has_undo;
 }
 
 /* Returns the newest journaled action on wanted->cluster_id that matches and is not running, or

@@ -34,6 +34,9 @@ void change_journal_write_response(struct change_journal *l, const struct action
                                    const struct action_response *response);
 /* Records the action's final status in the journal if it has finished or needed no changes. */
 void change_journal_write_outcome(struct change_journal *l, const struct action *a);
+/* Returns true if the last change that was made through `l`, which may be NULL, can be undone and
+ * is no undo itself. It reads no file. */
+bool change_journal_has_undo(const struct change_journal *l);
 /* Ends the interrupted entries with the cluster and title of `a`, which has reached their goal. */
 void change_journal_supersede(struct change_journal *l, const struct action *a);
 

@@ -20,7 +20,8 @@ static void read_journal(struct change_notices *n, const char *cluster_id)
 static bool is_drained(const struct change_list *list, int32_t broker)
 {
     FOR_EACH(c, list->changes, list->count) {
-        if (c->listed && c->entry->broker == broker) {
+        if (c->listed &&
+            (c->entry->broker == broker || action_brokers_contain(c->entry->brokers, broker))) {
             const struct action_ops *ops = action_kind_named(c->entry->kind);
             return ops != NULL && ops->replay.empties_broker && !c->entry->has_healing;
         }

@@ -26,6 +26,7 @@ struct change_entry {
     struct json_t *notes;  /* An array of a procedure's notes, oldest first, or NULL; owned. */
     int64_t started_ms;
     int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
+    struct action_brokers brokers; /* Instead of `broker`, if there are several. */
     bool reversible;
     const char *irreversible; /* Why it is not; empty if the entry does not say. */
     bool shortens_retention;

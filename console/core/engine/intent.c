@@ -6,6 +6,7 @@
 #include "console/core/engine/intent.h"
 
 #include "console/client/admin/private_apis.h"
+#include "console/core/engine/selection.h"
 #include "console/core/health/condition_causes.h"
 #include "console/core/snapshot/healing.h"
 
@@ -32,23 +33,35 @@ void intent_add_request(struct action_plan *plan, struct action_healing request)
     plan->possible = true;
 }
 
-void intent_set_maintenance(struct action_plan *plan, const struct model *m, int32_t broker,
-                            bool is_set)
+void intent_set_maintenance(struct action_plan *plan, const struct model *m,
+                            const struct action_spec *spec, bool is_set)
 {
-    bool is_marked =
-        model_is_in_maintenance(m, broker) || (!is_set && model_is_evacuated(m, broker));
-    if (model_stores_intents(m) && is_marked != is_set) {
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    bool changes_mark = ARRAY_ANY(
+        id, brokers.ids, brokers.count,
+        (model_is_in_maintenance(m, *id) || (!is_set && model_is_evacuated(m, *id))) != is_set);
+    if (model_stores_intents(m) && changes_mark) {
         intent_add_request(plan, (struct action_healing){is_set ? HEALING_BEGIN_MAINTENANCE
                                                                 : HEALING_END_MAINTENANCE,
-                                                         .broker = broker});
+                                                         .broker = spec->broker});
         PLAN_DETAIL(plan, "healing",
-                    is_set ? "marks broker %d as in maintenance: elected last, and not rebuilt"
-                           : "ends the maintenance of broker %d",
-                    (int)broker);
+                    is_set ? "marks %s as in maintenance: elected last, and not rebuilt"
+                           : "ends the maintenance of %s",
+                    selection_describe_brokers(spec, TEXT_BUFFER));
     }
 }
 
-char *intent_request_text(const struct action_healing *request, char out[TEXT_MAX])
+static char *describe_goal(enum healing_trigger trigger, const struct action_spec *spec,
+                           char out[TEXT_MAX])
+{
+    return selection_has_several_brokers(spec)
+               ? text_format(out, "the %s of %s", healing_trigger_name((int)trigger),
+                             selection_describe_brokers(spec, TEXT_BUFFER))
+               : text_format(out, "%s", healing_goal_name(trigger, spec->broker).text);
+}
+
+char *intent_request_text(const struct action_healing *request, const struct action_spec *spec,
+                          char out[TEXT_MAX])
 {
     static const char *const phrases[HEALING_OPERATION_COUNT] = {
         [HEALING_START] = "Start",
@@ -62,9 +75,9 @@ char *intent_request_text(const struct action_healing *request, char out[TEXT_MA
         [HEALING_EVACUATE_LEADERS_ONLY] = "Evacuate the leaders of"};
     text_format(out, "%s", phrases[request->operation]);
     if (request->operation <= HEALING_CANCEL) {
-        text_add(out, " %s", healing_goal_name(request->trigger, request->broker).text);
+        text_add(out, " %s", describe_goal(request->trigger, spec, TEXT_BUFFER));
     } else if (request->operation > HEALING_RESUME) {
-        text_add(out, " broker %d", (int)request->broker);
+        text_add(out, " %s", selection_describe_brokers(spec, TEXT_BUFFER));
     }
     return out;
 }
@@ -77,12 +90,14 @@ int64_t intent_own_rate(const struct model *m, const struct model_goal *g)
 void intent_send(struct admin_request *r, const struct action *a)
 {
     const struct action_healing *request = a->plan.healing;
-    int32_t broker = request->broker;
+    int32_t ids[SELECTION_MAX_BROKERS];
+    int count = selection_brokers(&a->spec, ids).count;
+    count = ids[0] == MODEL_NO_BROKER ? 0 : count;
     admin_alter_self_healing(
         admin_request_admin(r, NULL),
         (struct alter_self_healing_request){.operation = (int8_t)request->operation,
                                             .trigger = (int8_t)request->trigger,
-                                            .broker_ids = {&broker, broker != MODEL_NO_BROKER},
+                                            .broker_ids = {ids, count},
                                             .max_bytes_per_second = request->rate,
                                             .validate_only = r->validate_only});
 }
@@ -90,10 +105,11 @@ void intent_send(struct admin_request *r, const struct action *a)
 char *intent_advice(const struct action *a, char out[TEXT_MAX])
 {
     return text_format(
-        out, "The cluster continues by itself; %s to follow it. To cancel it, run: %s",
+        out, "The cluster continues by itself; %s to follow it. To cancel it, run: %s%s",
         a->plan.copies_data ? "repeat the command" : "use `barnabas healing describe`",
-        model_goal_command("barnabas healing cancel", a->plan.healing->trigger, a->spec.broker,
-                           TEXT_BUFFER));
+        model_goal_command("barnabas healing cancel", a->plan.healing->trigger,
+                           SELECTED_BROKERS(&a->spec).ids[0], TEXT_BUFFER),
+        selection_has_several_brokers(&a->spec) ? ", and likewise for each other broker" : "");
 }
 
 static void read_progress(struct action *a, const struct model_goal *g)
@@ -122,12 +138,19 @@ static void read_progress(struct action *a, const struct model_goal *g)
                                              : g->bytes_left * 1000 / MAX(g->max_bytes_per_s, 1);
 }
 
+static bool has_moved(struct action_brokers from, struct action_brokers to, int32_t broker)
+{
+    return broker == MODEL_NO_BROKER
+               ? !action_brokers_equal(from, to)
+               : action_brokers_contain(from, broker) != action_brokers_contain(to, broker);
+}
+
 /* Replaces the forecast with the moves that took place, which an undo reverses. */
 static void collect_moves(struct action *a, const struct model *m)
 {
     struct action_plan *plan = &a->plan;
     const struct model *before = a->intent.before;
-    int32_t broker = a->spec.broker;
+    struct action_brokers brokers = SELECTED_BROKERS(&a->spec);
     action_reserve_rows(plan, before);
     plan->row_count = 0;
     FOR_EACH(t, before->topics, before->topic_count) {
@@ -139,9 +162,7 @@ static void collect_moves(struct action *a, const struct model *m)
             }
             struct action_brokers from = action_target_replicas(plan, old);
             struct action_brokers to = action_target_replicas(plan, p);
-            if (broker == MODEL_NO_BROKER
-                    ? !action_brokers_equal(from, to)
-                    : action_brokers_contain(from, broker) != action_brokers_contain(to, broker)) {
+            if (ARRAY_ANY(id, brokers.ids, brokers.count, has_moved(from, to, *id))) {
                 struct action_row *row = action_add_partition(plan, old);
                 row->replicas = from;
                 row->to_replicas = to;
@@ -165,12 +186,53 @@ static bool is_stuck(const struct action *a, const struct model *m, const struct
            (is_foreseen || m->taken_ms - a->intent.state_ms > INTENT_BLOCKED_MS);
 }
 
+/* Of several brokers, the action follows one whose goal still moves replicas. Without such a goal,
+ * one that is stuck or cancelled decides the outcome. */
+static int32_t find_followed_broker(const struct action *a, const struct model *m)
+{
+    struct action_brokers brokers = SELECTED_BROKERS(&a->spec);
+    int32_t followed = brokers.ids[0];
+    FOR_EACH(id, brokers.ids, brokers.count) {
+        const struct model_goal *g = model_find_goal(m, a->plan.healing->trigger, *id);
+        const struct model_broker *b = model_find_broker(m, *id);
+        bool is_requested = g != NULL && g->requested;
+        if (is_requested && g->state < HEALING_GOAL_BLOCKED) {
+            return *id;
+        }
+        if (b != NULL && (!is_requested || g->state != HEALING_GOAL_DONE || b->replicas > 0)) {
+            followed = *id;
+        }
+    }
+    return followed;
+}
+
+/* Returns `followed` with the progress of the goals of the other selected brokers added. */
+static struct model_goal sum_progress(const struct action *a, const struct model *m,
+                                      const struct model_goal *followed)
+{
+    struct model_goal sum = *followed;
+    FOR_EACH(g, m->healing->goals, m->healing->goal_count) {
+        if (g != followed && g->trigger == sum.trigger &&
+            selection_has_broker(&a->spec, g->broker)) {
+            sum.moves_done += g->moves_done;
+            sum.moves_running += g->moves_running;
+            sum.moves_waiting += g->moves_waiting;
+            sum.bytes_done = model_sum(sum.bytes_done, g->bytes_done);
+            sum.bytes_left = model_sum(sum.bytes_left, g->bytes_left);
+            sum.bytes_per_s = model_sum(sum.bytes_per_s, g->bytes_per_s);
+            sum.time_left_ms = MAX(sum.time_left_ms, g->time_left_ms);
+        }
+    }
+    return sum;
+}
+
 static enum batch_step follow(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     enum healing_trigger trigger = a->plan.healing->trigger;
-    const struct model_goal *g = model_find_goal(m, trigger, a->spec.broker);
-    const struct model_broker *b = model_find_broker(m, a->spec.broker);
-    struct err_text name = healing_goal_name(trigger, a->spec.broker);
+    int32_t broker = find_followed_broker(a, m);
+    const struct model_goal *g = model_find_goal(m, trigger, broker);
+    const struct model_broker *b = model_find_broker(m, broker);
+    struct err_text name = healing_goal_name(trigger, broker);
     bool is_empty = b == NULL || b->replicas == 0;
     /* The controller forgets the drain of an unregistered broker as soon as it is complete. */
     bool is_removed = g == NULL && trigger == HEALING_DRAIN && b == NULL;
@@ -182,7 +244,8 @@ static enum batch_step follow(struct action *a, const struct model *m, char why[
     /* The metadata of a poll is older than its report, so the last moves appear one poll later. */
     bool is_visible = m->parts[MODEL_CLUSTER].read_ms > a->intent.state_ms;
     if (g != NULL) {
-        read_progress(a, g);
+        struct model_goal sum = sum_progress(a, m, g);
+        read_progress(a, &sum);
     }
     if (is_removed ||
         (is_visible && state == HEALING_GOAL_DONE && (trigger != HEALING_DRAIN || is_empty))) {

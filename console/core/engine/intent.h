@@ -15,13 +15,16 @@ enum {
 
 /* Returns true, and makes the plan pending, until `m` shows whether the cluster stores intents. */
 bool intent_awaits_controller(struct action_plan *plan, const struct model *m);
-/* Appends a request, and makes the plan possible. */
+/* Appends a request, and makes the plan possible. If the spec has several brokers, each request
+ * names all of them, so that the controller never acts on only some. */
 void intent_add_request(struct action_plan *plan, struct action_healing request);
-/* Adds a request that sets or clears the broker's maintenance mark, if the cluster needs one. */
-void intent_set_maintenance(struct action_plan *plan, const struct model *m, int32_t broker,
-                            bool is_set);
+/* Adds a request that sets or clears the maintenance marks of the spec's brokers, if the cluster
+ * needs one. */
+void intent_set_maintenance(struct action_plan *plan, const struct model *m,
+                            const struct action_spec *spec, bool is_set);
 /* Describes a request, as in "Cancel the drain of broker 4", and returns `out`. */
-char *intent_request_text(const struct action_healing *request, char out[TEXT_MAX]);
+char *intent_request_text(const struct action_healing *request, const struct action_spec *spec,
+                          char out[TEXT_MAX]);
 
 /* Returns the rate with which a request keeps the goal's limit: 0 if that is the default. */
 int64_t intent_own_rate(const struct model *m, const struct model_goal *g);

@@ -113,3 +113,74 @@ char *selection_describe(const struct selection *s, char out[TEXT_MAX])
                              (int)s->partitions[0]->partition)
                : text_format(out, "%d partitions of %s", s->partition_count, topics);
 }
+
+enum err selection_parse_brokers(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    struct action_brokers brokers;
+    if (strchr(word, ',') == nullptr) {
+        return action_spec_set_broker(spec, word, text);
+    }
+    if (!action_parse_brokers(spec, word, &brokers) || brokers.count > SELECTION_MAX_BROKERS) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%.100s: expected up to %d different broker ids, such as 3,4", word,
+                        SELECTION_MAX_BROKERS);
+    }
+    selection_set_brokers(spec, brokers);
+    return ERR_NONE;
+}
+
+void selection_set_brokers(struct action_spec *spec, struct action_brokers brokers)
+{
+    spec->marks = arena_array(&spec->arena, (size_t)brokers.count + 1, sizeof *spec->marks);
+    spec->mark_count = brokers.count;
+    for (int i = 0; i < brokers.count; i++) {
+        spec->marks[i] = (struct action_mark){"", brokers.ids[i]};
+    }
+}
+
+bool selection_has_several_brokers(const struct action_spec *spec)
+{
+    return spec->broker == MODEL_NO_BROKER && spec->mark_count > 0 &&
+           spec->mark_count <= SELECTION_MAX_BROKERS && spec->marks[0].topic[0] == '\0';
+}
+
+struct action_brokers selection_brokers(const struct action_spec *spec,
+                                        int32_t ids[SELECTION_MAX_BROKERS])
+{
+    if (!selection_has_several_brokers(spec)) {
+        ids[0] = spec->broker;
+        return (struct action_brokers){ids, 1};
+    }
+    for (int i = 0; i < spec->mark_count; i++) {
+        ids[i] = spec->marks[i].number;
+    }
+    return (struct action_brokers){ids, spec->mark_count};
+}
+
+bool selection_has_broker(const struct action_spec *spec, int32_t broker)
+{
+    return selection_has_several_brokers(spec)
+               ? ARRAY_ANY(mark, spec->marks, spec->mark_count, mark->number == broker)
+               : spec->broker == broker;
+}
+
+bool selection_check_brokers(const struct action_spec *spec, const struct model *m,
+                             struct err_text *text)
+{
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    return ARRAY_ALL(id, brokers.ids, brokers.count,
+                     action_find_broker(&(struct action_spec){.broker = *id}, m, text) != nullptr);
+}
+
+char *selection_spell_brokers(const struct action_spec *spec, char out[TEXT_MAX])
+{
+    out[0] = '\0';
+    action_brokers_list(out, SELECTED_BROKERS(spec));
+    return out;
+}
+
+char *selection_describe_brokers(const struct action_spec *spec, char out[TEXT_MAX])
+{
+    return text_format(out, "broker%s %s", selection_has_several_brokers(spec) ? "s" : "",
+                       selection_spell_brokers(spec, TEXT_BUFFER));
+}

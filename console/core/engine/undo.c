@@ -4,6 +4,7 @@
 #include "console/base/config_value.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
+#include "console/core/engine/selection.h"
 
 void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
                       const char *format, ...)
@@ -194,6 +195,9 @@ enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry
         snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);
         snprintf(spec->group, sizeof spec->group, "%s", entry->group);
         spec->broker = entry->broker;
+        if (entry->brokers.count > 0) {
+            selection_set_brokers(spec, entry->brokers);
+        }
         spec->entry = entry;
         spec->undo = undo;
         enum err e = (undo ? ops->replay.undo : ops->replay.resume)(spec, text);

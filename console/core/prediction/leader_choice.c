@@ -67,9 +67,19 @@ const struct model_replica *leader_choice_find_best(const struct model *m,
                                                     const struct model_partition *p,
                                                     int32_t excluded, const int64_t *loads)
 {
+    return leader_choice_find_best_outside(m, p, &excluded, 1, loads);
+}
+
+const struct model_replica *leader_choice_find_best_outside(const struct model *m,
+                                                            const struct model_partition *p,
+                                                            const int32_t *excluded,
+                                                            int excluded_count,
+                                                            const int64_t *loads)
+{
     const struct model_replica *best = NULL;
     FOR_EACH(r, p->replicas, p->replica_count) {
-        if (r->broker != excluded && leader_choice_rank(m, p, r) != LEADER_INELIGIBLE &&
+        if (!ARRAY_CONTAINS(excluded, excluded_count, r->broker) &&
+            leader_choice_rank(m, p, r) != LEADER_INELIGIBLE &&
             (best == NULL || is_better(m, p, r, best, loads))) {
             best = r;
         }

@@ -15,6 +15,12 @@ enum leader_rank leader_choice_rank(const struct model *m, const struct model_pa
 const struct model_replica *leader_choice_find_best(const struct model *m,
                                                     const struct model_partition *p,
                                                     int32_t excluded, const int64_t *loads);
+/* Likewise, but excludes several brokers. */
+const struct model_replica *leader_choice_find_best_outside(const struct model *m,
+                                                            const struct model_partition *p,
+                                                            const int32_t *excluded,
+                                                            int excluded_count,
+                                                            const int64_t *loads);
 /* Returns the number of records that the replica is known to lack, without those in flight. */
 int64_t leader_choice_missing_records(const struct model_partition *p,
                                       const struct model_replica *r);

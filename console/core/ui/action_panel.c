@@ -183,7 +183,8 @@ static void add_journal_commands(struct lines *l, const struct action *a)
                  a->entry_id);
     }
     if (changed && action_reversible(a)) {
-        text_add(add_line(l, "to undo", STYLE_NORMAL), "barnabas change undo %s", a->entry_id);
+        text_add(add_line(l, "to undo", STYLE_NORMAL), "press u, or: barnabas change undo %s",
+                 a->entry_id);
     }
 }
 

@@ -2,6 +2,7 @@
  * frame, because each poll replaces the objects. */
 #include "console/core/ui/menu.h"
 
+#include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/term/panel.h"
@@ -150,9 +151,28 @@ static const char *find_obstacle(const struct ui *ui, const struct entry *e)
     return find_state_obstacle(e);
 }
 
-static const char *fill_placeholder(struct arena *arena, const char *at, const struct object *o)
+/* Several rows may stand for one object, as the leader map's do for their leader. */
+static const char *list_numbers(struct arena *arena, const struct entry *e)
 {
-    if (starts_with(at, "{number}")) {
+    const struct table *t = &e->object.view->table;
+    const char *list = ",";
+    FOR_EACH(row, t->rows, t->row_count) {
+        struct entry one = *e;
+        if (is_marked_object(e, row, &one.object) && find_state_obstacle(&one) == NULL &&
+            strstr(list, TEXT_FORMAT(",%d,", (int)one.object.number)) == NULL) {
+            list = arena_printf(arena, "%s%d,", list, (int)one.object.number);
+        }
+    }
+    return arena_printf(arena, "%.*s", MAX((int)strlen(list) - 2, 0), list + 1);
+}
+
+static const char *fill_placeholder(struct arena *arena, const char *at, const struct entry *e)
+{
+    const struct object *o = &e->object;
+    if (o->mark_count > 1 && starts_with(at, "{numbers}")) {
+        return list_numbers(arena, e);
+    }
+    if (starts_with(at, "{number")) {
         return o->number < 0 ? "" : arena_printf(arena, "%d", (int)o->number);
     }
     if (o->name == NULL && starts_with(at, "{names}")) {
@@ -177,7 +197,7 @@ static const char *fill_line(struct arena *arena, const struct entry *e)
     const char *rest = e->action->line;
     for (const char *at; (at = strchr(rest, '{')) != NULL; rest = at + strcspn(at, "}") + 1) {
         line = arena_printf(arena, "%s%.*s%s", line, (int)(at - rest), rest,
-                            fill_placeholder(arena, at, &e->object));
+                            fill_placeholder(arena, at, e));
     }
     return arena_printf(arena, "%s%s", line, rest);
 }
@@ -324,7 +344,10 @@ const char *menu_key_hint(const struct ui *ui, const struct key_binding *key)
     /* The overview's problems name their own remedies, which these two keys would contradict. */
     bool distracts = v->ops->object == &object_cluster &&
                      (key->input == INPUT_ELECT || key->input == INPUT_DELETE);
-    if (repeats_key || distracts || !menu_key_applies(ui, key->input) ||
+    /* The key also undoes a change of another console, but only the journal's files show that. */
+    bool lacks_undo = key->input == INPUT_UNDO && e.object.kind == &object_screen &&
+                      !change_journal_has_undo(ui->journal);
+    if (repeats_key || distracts || lacks_undo || !menu_key_applies(ui, key->input) ||
         (key->input == INPUT_SORT && v->table.column_count < 2)) {
         return NULL;
     }
@@ -354,11 +377,13 @@ static bool matches(const struct row_action *a, const char *filter)
     return true;
 }
 
-/* Lists the entries that pass the filter, and returns the index of the cursor, or -1. */
+/* Lists the entries that pass the filter, the available ones first, so that they fit on the first
+ * page. Returns the index of the cursor, or -1. */
 static int list_matches(const struct ui *ui, struct entries *out)
 {
     struct entries all;
     list_entries(ui_view(ui), INPUT_NONE, &all);
+    struct entries unavailable = {};
     out->count = 0;
     bool lists_general = ui->menu.filter[0] != '\0' || ui_view(ui)->ops->object == &object_cluster;
     FOR_EACH_ITEM(e, all) {
@@ -366,8 +391,12 @@ static int list_matches(const struct ui *ui, struct entries *out)
             continue;
         }
         if (is_shortcut(e, ui->menu.filter) || matches(e->action, ui->menu.filter)) {
-            out->items[out->count++] = *e;
+            struct entries *list = find_obstacle(ui, e) == NULL ? out : &unavailable;
+            list->items[list->count++] = *e;
         }
+    }
+    FOR_EACH_ITEM(e, unavailable) {
+        out->items[out->count++] = *e;
     }
     return FIND_INDEX(i, out->count, out->items[i].action == ui->menu.selected);
 }

@@ -8,9 +8,10 @@ struct row_action {
     const struct object_kind *kinds[4]; /* Those that it applies to. */
     const char *label;
     /* A line for the `:` prompt, or NULL. {id} is the object as commands spell it, {name} and
-     * {number} are its parts, and {names} lists the marked rows or else the object. A line without
-     * these needs no selected row. A line that ends in a space or "=" opens the prompt, and any
-     * other runs at once. The command's row says whether it changes the cluster. */
+     * {number} are its parts, and {names} lists the marked rows or else the object. {numbers} does
+     * that with commas, for the rows without an obstacle. A line without these needs no selected
+     * row. A line that ends in a space or "=" opens the prompt, and any other runs at once. The
+     * command's row says whether it changes the cluster. */
     const char *line;
     /* Its key, or INPUT_NONE. The row's object gets a key before the view's. If several actions of
      * one object share a key, the first without an obstacle has it. */

@@ -1,4 +1,4 @@
-/* Applies a command that takes one object to each marked row in turn, as in a drain of two brokers.
+/* Applies a command that takes one object to each marked row in turn, as in a reset of two groups.
  *
  * Each row gets a preview and a journal entry of its own, and is planned only when the row before
  * it is done. A preview that the operator declines, or a change that fails, ends the series. */

@@ -1,5 +1,7 @@
-/* Moves all replicas off a broker. */
+/* Moves all replicas off a broker, or off several at once. If two were drained in turn, the first
+ * drain would copy replicas to the second broker. */
 #include "console/client/admin/private_apis.h"
+#include "console/core/engine/selection.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/partitions/partitions.h"
@@ -8,24 +10,33 @@
 static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, struct err_text *text)
 {
-    const struct model_broker *b = action_find_broker(spec, m, text);
-    if (b == NULL || rebalance_reuse(plan, m)) {
-        return b != NULL;
+    if (!selection_check_brokers(spec, m, text)) {
+        return false;
     }
-    text_add(plan->title, "Drain broker %d of all replicas", (int)b->id);
+    if (rebalance_reuse(plan, m)) {
+        return true;
+    }
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    text_add(plan->title, "Drain %s of all replicas",
+             selection_describe_brokers(spec, TEXT_BUFFER));
     /* The controller sees every topic, but this console's plan would leave the broker with data. */
-    bool is_partial = !rebalance_is_delegated(spec, m) && model_has_hidden_replicas(m, b);
+    const int32_t *hidden = ARRAY_FIND(id, brokers.ids, brokers.count,
+                                       model_has_hidden_replicas(m, model_find_broker(m, *id)));
+    bool is_partial = !rebalance_is_delegated(spec, m) && hidden != NULL;
     if (is_partial) {
         text_add(plan->notice,
                  "Cannot drain broker %d: ACLs hide some of its partitions from this user. Allow "
                  "Describe on all topics, or move the visible ones with `barnabas partition "
                  "reassign`.",
-                 (int)b->id);
+                 (int)*hidden);
     }
     rebalance_plan_goal(plan, spec, m, HEALING_DRAIN, is_partial);
     if (!held_topics_warn_stranded(spec, plan->notice) && plan->already_applied &&
         rebalance_is_delegated(spec, m)) {
-        text_add(plan->notice, " Broker %d is drained, and can be switched off.", (int)b->id);
+        text_add(plan->notice,
+                 brokers.count > 1 ? " Brokers %s are drained, and can be switched off."
+                                   : " Broker %s is drained, and can be switched off.",
+                 selection_spell_brokers(spec, TEXT_BUFFER));
     }
     if (!is_partial) {
         action_warn_hidden_topics(plan, m);
@@ -59,6 +70,6 @@ const struct action_ops action_drain = {
     .plan = plan_drain,
     .replay.empties_broker = true,
     REBALANCE_OPS,
-    .arguments = {action_spec_set_broker},
+    .arguments = {selection_parse_brokers},
     .resolve = resolve,
 };

@@ -8,6 +8,7 @@
  * the fewest partitions. */
 
 #include "console/core/engine/intent.h"
+#include "console/core/engine/selection.h"
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/leader_map.h"
@@ -42,14 +43,15 @@ static const struct model_replica *find_previewed(const struct action_plan *plan
                : NULL;
 }
 
-/* Chooses the replica that should lead `p` instead of broker `away_from`, or returns NULL if none
- * is eligible. If another broker already leads the partition, it remains the leader. */
+/* Chooses the replica that should lead `p` instead of the brokers `away_from`, or returns NULL if
+ * none is eligible. If another broker already leads the partition, it remains the leader. */
 static const struct model_replica *choose_leader(const struct action_plan *plan,
                                                  struct leader_counts *s,
-                                                 const struct model_partition *p, int32_t away_from)
+                                                 const struct model_partition *p,
+                                                 struct action_brokers away_from)
 {
     const struct model_replica *leader = model_find_replica(p, p->leader);
-    if (leader != NULL && p->leader != away_from &&
+    if (leader != NULL && !action_brokers_contain(away_from, p->leader) &&
         leader_choice_rank(s->m, p, leader) != LEADER_INELIGIBLE) {
         return leader;
     }
@@ -57,18 +59,20 @@ static const struct model_replica *choose_leader(const struct action_plan *plan,
     const struct model_replica *previewed = find_previewed(plan, p);
     return previewed != NULL && leader_choice_rank(s->m, p, previewed) <= LEADER_LAGGING
                ? previewed
-               : leader_choice_find_best(s->m, p, away_from, s->leaders);
+               : leader_choice_find_best_outside(s->m, p, away_from.ids, away_from.count,
+                                                 s->leaders);
 }
 
-static bool is_selected(const struct model_partition *p, int32_t broker)
+static bool is_selected(const struct model_partition *p, struct action_brokers brokers)
 {
-    return p->replica_count > 0 && (p->leader == broker || p->replicas[0].broker == broker);
+    return p->replica_count > 0 && (action_brokers_contain(brokers, p->leader) ||
+                                    action_brokers_contain(brokers, p->replicas[0].broker));
 }
 
 static void add_row(struct action_plan *plan, struct leader_counts *s,
-                    const struct model_partition *p, int32_t broker)
+                    const struct model_partition *p, struct action_brokers brokers)
 {
-    const struct model_replica *to = choose_leader(plan, s, p, broker);
+    const struct model_replica *to = choose_leader(plan, s, p, brokers);
     struct action_row *row = action_add_partition(plan, p);
     row->replicas = action_replicas_of(plan, p);
     row->to_replicas = row->replicas;
@@ -77,10 +81,15 @@ static void add_row(struct action_plan *plan, struct leader_counts *s,
     } else if (p->replica_count == 1) {
         row->skip_reason = "the replication factor is 1";
     } else if (to == NULL) {
-        row->skip_reason = "no other replica is in sync";
+        row->skip_reason = leader_choice_find_best(s->m, p, p->leader, NULL) != NULL &&
+                                   brokers.count > 1
+                               ? "the other in-sync replicas are evacuated too"
+                               : "no other replica is in sync";
     } else {
         row->after = to->broker;
-        row->to_replicas = action_reordered(plan, row->replicas, to->broker, broker);
+        FOR_EACH(id, brokers.ids, brokers.count) {
+            row->to_replicas = action_reordered(plan, row->to_replicas, to->broker, *id);
+        }
         plan->change_count++;
         if (row->before != row->after) {
             (*leaders_of(s, to->broker))++;
@@ -89,7 +98,7 @@ static void add_row(struct action_plan *plan, struct leader_counts *s,
 }
 
 /* Without `only`, this includes the partitions that merely prefer the broker. */
-static void add_rows(struct action_plan *plan, const struct model *m, int32_t broker,
+static void add_rows(struct action_plan *plan, const struct model *m, struct action_brokers brokers,
                      const struct broker_pair *only)
 {
     struct leader_counts s = {m, mem_array((size_t)m->broker_count, sizeof *s.leaders)};
@@ -100,8 +109,8 @@ static void add_rows(struct action_plan *plan, const struct model *m, int32_t br
     }
     action_reserve_rows(plan, m);
     FOR_EACH_PARTITION(p, m) {
-        if (only != NULL ? leader_map_selects(*only, p) : is_selected(p, broker)) {
-            add_row(plan, &s, p, broker);
+        if (only != NULL ? leader_map_selects(*only, p) : is_selected(p, brokers)) {
+            add_row(plan, &s, p, brokers);
         }
     }
     mem_free(s.leaders);
@@ -120,13 +129,13 @@ static void describe_changes(struct action_plan *plan)
                 plan->row_count - plan->change_count);
 }
 
-static void plan_moves(struct action_plan *plan, const struct model *m, int32_t broker,
-                       const struct broker_pair *only)
+static void plan_moves(struct action_plan *plan, const struct model *m,
+                       const struct action_spec *spec, const struct broker_pair *only)
 {
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
     plan->needs_verification = true;
-    action_broker_text(m, broker, action_add_detail(plan, "from"));
-    add_rows(plan, m, broker, only);
+    evacuation_describe_brokers(plan, spec, m, "from");
+    add_rows(plan, m, SELECTED_BROKERS(spec), only);
     action_describe_new_leaders(plan, m);
     describe_changes(plan);
     plan->possible = plan->change_count > 0;
@@ -135,14 +144,15 @@ static void plan_moves(struct action_plan *plan, const struct model *m, int32_t 
 static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)
 {
-    text_add(plan->title, "Evacuate the leaders of broker %d", (int)spec->broker);
-    if (action_find_broker(spec, m, text) == NULL) {
+    text_add(plan->title, "Evacuate the leaders of %s",
+             selection_describe_brokers(spec, TEXT_BUFFER));
+    if (!selection_check_brokers(spec, m, text)) {
         return false;
     }
     if (intent_awaits_controller(plan, m)) {
         return true;
     }
-    plan_moves(plan, m, spec->broker, NULL);
+    plan_moves(plan, m, spec, NULL);
     if (plan->row_count == 0) {
         PLAN_NOTHING_TO_DO(plan,
                            "the broker is not the current or preferred leader of any partition.");
@@ -153,7 +163,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
                  plan->row_count - plan->change_count,
                  text_plural(plan->row_count - plan->change_count));
     }
-    intent_set_maintenance(plan, m, spec->broker, true);
+    intent_set_maintenance(plan, m, spec, true);
     action_warn_hidden_topics(plan, m);
     return true;
 }
@@ -181,15 +191,11 @@ static enum err resolve_keeping_mark(struct action_spec *spec, const struct mode
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_broker *b = model_find_broker(m, a->spec.broker);
-    int64_t leads = b == NULL ? 0 : b->leaders;
-    text_add(now, "broker %d leads %" PRId64 " partition%s", (int)a->spec.broker, leads,
-             text_plural(leads));
-    return leads == a->plan.row_count - a->plan.change_count;
+    return evacuation_count_leaders(&a->spec, m, now) == a->plan.row_count - a->plan.change_count;
 }
 
 #define REORDERING_OPS                                                                             \
-    .name = "evacuate", .arguments = {action_spec_set_broker}, .repeats_resolve = true,            \
+    .name = "evacuate", .arguments = {selection_parse_brokers}, .repeats_resolve = true,           \
     .plan = plan_evacuation, .preview.row = action_format_leader_row,                              \
     .preview.confirm_hint = "y: evacuate", .verify = verify, .outcome.state_label = "leaders",     \
     .outcome.done = evacuation_format_success, .outcome.failed = "Evacuation failed",              \
@@ -239,7 +245,7 @@ static bool plan_pair(struct action_plan *plan, const struct action_spec *spec,
                             (int)pair->follower);
         }
     }
-    plan_moves(plan, m, pair->leader, pair);
+    plan_moves(plan, m, spec, pair);
     if (plan->row_count == 0) {
         PLAN_NOTHING_TO_DO(plan, "the broker leads no such partition.");
     } else if (!plan->possible) {

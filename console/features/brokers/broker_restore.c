@@ -4,6 +4,7 @@
  * share of leaders. */
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/intent.h"
+#include "console/core/engine/selection.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/brokers/evacuation.h"
 #include "console/features/brokers/kinds.h"
@@ -39,7 +40,8 @@ static bool select_undo(struct action_spec *spec, const struct model *m)
         spec->journal, text_or(m->cluster_id, ""), "evacuate", spec->broker);
     struct action_spec undo = {0};
     struct err_text text;
-    if (entry == NULL ||
+    if (entry == NULL || entry->brokers.count != spec->mark_count ||
+        !ARRAY_ALL(id, entry->brokers.ids, entry->brokers.count, selection_has_broker(spec, *id)) ||
         !ARRAY_ANY(row, entry->rows, entry->row_count, is_still_reordered(row, m)) ||
         action_spec_replay(&undo, entry, true, &text) != ERR_NONE) {
         change_entry_free(entry);
@@ -56,45 +58,62 @@ static bool select_undo(struct action_spec *spec, const struct model *m)
 static enum err resolve(struct action_spec *spec, const struct model *m,
                         UNUSED struct err_text *text)
 {
-    if (!select_undo(spec, m) &&
-        (model_evacuation_of(m, spec->broker) != EVACUATION_NONE ||
-         (evacuation_is_possible(spec, m) && !lacks_preferred_partitions(m, spec->broker)))) {
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    bool suits_controller =
+        ARRAY_ANY(id, brokers.ids, brokers.count, model_evacuation_of(m, *id) != EVACUATION_NONE) ||
+        (evacuation_is_possible(spec, m) &&
+         !ARRAY_ANY(id, brokers.ids, brokers.count, lacks_preferred_partitions(m, *id)));
+    if (!select_undo(spec, m) && suits_controller) {
         evacuation_select(spec, HEALING_RETURN_LEADERS);
     }
     return ERR_NONE;
 }
 
+static bool refuses_broker(struct action_plan *plan, const struct model_broker *b)
+{
+    if (rebalance_refuses_broker(plan, b)) {
+        return true;
+    }
+    if (b->out_of_sync > 0) {
+        text_add(plan->notice, "Cannot restore broker %d until all its replicas are in sync.",
+                 (int)b->id);
+    }
+    return b->out_of_sync > 0;
+}
+
 static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, struct err_text *text)
 {
-    const struct model_broker *b = action_find_broker(spec, m, text);
-    if (b == NULL || rebalance_reuse(plan, m)) {
-        return b != NULL;
+    if (!selection_check_brokers(spec, m, text)) {
+        return false;
     }
-    text_add(plan->title, "Restore an even share of leaders to broker %d", (int)b->id);
+    if (rebalance_reuse(plan, m)) {
+        return true;
+    }
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    const char *names = selection_describe_brokers(spec, TEXT_BUFFER);
+    text_add(plan->title, "Restore an even share of leaders to %s", names);
     if (intent_awaits_controller(plan, m)) {
         return true;
     }
     PLAN_DETAIL(plan, "note",
-                "No active evacuation of broker %d is recorded on this machine, so its earlier "
+                "No active evacuation of %s is recorded on this machine, so %s earlier "
                 "leaderships are not known. To even out all brokers, use: cluster balance-leaders",
-                (int)b->id);
-    bool unavailable = rebalance_refuses_broker(plan, b);
-    if (!unavailable && b->out_of_sync > 0) {
-        text_add(plan->notice, "Cannot restore broker %d until all its replicas are in sync.",
-                 (int)b->id);
-    }
-    rebalance_plan(plan, m, (struct rebalance_goal){.kind = PLACEMENT_LEADERS, .broker = b->id},
-                   unavailable || b->out_of_sync > 0);
+                names, brokers.count > 1 ? "their" : "its");
+    bool is_refused =
+        ARRAY_ANY(id, brokers.ids, brokers.count, refuses_broker(plan, model_find_broker(m, *id)));
+    rebalance_plan(plan, m,
+                   (struct rebalance_goal){PLACEMENT_LEADERS, spec->broker, .brokers = brokers},
+                   is_refused);
     if (plan->possible || plan->already_applied) {
-        intent_set_maintenance(plan, m, b->id, false);
+        intent_set_maintenance(plan, m, spec, false);
     }
     return true;
 }
 
 const struct action_ops action_restore = {
     .name = "balance-leaders",
-    .arguments = {action_spec_set_broker},
+    .arguments = {selection_parse_brokers},
     .resolve = resolve,
     .repeats_resolve = true,
     .plan = plan_share,

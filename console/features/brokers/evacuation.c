@@ -8,6 +8,7 @@
 
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/intent.h"
+#include "console/core/engine/selection.h"
 #include "console/core/engine/undo.h"
 #include "console/core/prediction/leader_choice.h"
 #include "console/core/snapshot/healing.h"
@@ -26,9 +27,9 @@ static bool is_return(const struct action_spec *spec)
 
 static bool needs_move(const struct action_spec *spec, const struct model_partition *p)
 {
-    return is_return(spec) ? p->replica_count > 0 && p->replicas[0].broker == spec->broker &&
-                                 p->leader != spec->broker
-                           : p->leader == spec->broker;
+    return is_return(spec) ? p->replica_count > 0 && p->leader != p->replicas[0].broker &&
+                                 selection_has_broker(spec, p->replicas[0].broker)
+                           : selection_has_broker(spec, p->leader);
 }
 
 /* The partition's next leader, or the reason why it keeps its current one. */
@@ -51,19 +52,21 @@ static struct outlook predict_return(const struct model *m, const struct model_p
 }
 
 /* The controller counts a broker as slow in all partitions of a leader that has reported it. */
-static enum leader_rank rank_follower(const struct model *m, const struct model_partition *p,
+static enum leader_rank rank_follower(const struct action_spec *spec, const struct model *m,
+                                      const struct model_partition *p,
                                       const struct model_replica *r)
 {
     const struct model_healing *h = model_healing_of(m);
     struct leader_candidate facts = leader_choice_facts(m, p, r);
     facts.is_eligible &= r->broker != p->leader;
+    facts.is_evacuated |= selection_has_broker(spec, r->broker);
     facts.is_lagging |= ARRAY_ANY(id, h->slow_followers, h->slow_follower_count, *id == r->broker);
     return leader_rank_of(facts);
 }
 
 /* `inherited_counts` is in the order of m->brokers. */
-static struct outlook predict_handoff(const struct model *m, const struct model_partition *p,
-                                      int64_t *inherited_counts)
+static struct outlook predict_handoff(const struct action_spec *spec, const struct model *m,
+                                      const struct model_partition *p, int64_t *inherited_counts)
 {
     AUTO_FREE struct leader_successor *successors =
         mem_array((size_t)p->replica_count + 1, sizeof *successors);
@@ -71,7 +74,8 @@ static struct outlook predict_handoff(const struct model *m, const struct model_
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
         const struct model_broker *b = model_find_broker(m, r->broker);
-        successors[i] = (struct leader_successor){rank_follower(m, p, r), i == 0, r->removing,
+        successors[i] = (struct leader_successor){rank_follower(spec, m, p, r), i == 0,
+                                                  r->removing,
                                                   b != NULL ? inherited_counts[b - m->brokers] : 0};
         best = MIN(best, successors[i].rank);
     }
@@ -90,7 +94,7 @@ static struct outlook predict_handoff(const struct model *m, const struct model_
 static struct outlook predict(const struct action_spec *spec, const struct model *m,
                               const struct model_partition *p, int64_t *inherited_counts)
 {
-    return is_return(spec) ? predict_return(m, p) : predict_handoff(m, p, inherited_counts);
+    return is_return(spec) ? predict_return(m, p) : predict_handoff(spec, m, p, inherited_counts);
 }
 
 static void add_rows(struct action_plan *plan, const struct action_spec *spec,
@@ -115,23 +119,35 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
     }
 }
 
-static bool has_wanted_mark(const struct action_spec *spec, const struct model *m)
+static bool has_own_mark(const struct action_spec *spec, const struct model *m, int32_t broker)
 {
-    bool is_in_maintenance = model_is_in_maintenance(m, spec->broker);
-    bool is_evacuated = model_is_evacuated(m, spec->broker);
+    bool is_in_maintenance = model_is_in_maintenance(m, broker);
+    bool is_evacuated = model_is_evacuated(m, broker);
     return is_return(spec)
                ? !is_in_maintenance && !is_evacuated
                : is_evacuated && (is_in_maintenance || operation_of(spec) != HEALING_EVACUATE);
+}
+
+static bool has_wanted_mark(const struct action_spec *spec, const struct model *m)
+{
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    return ARRAY_ALL(id, brokers.ids, brokers.count, has_own_mark(spec, m, *id));
 }
 
 static void describe_mark(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m)
 {
     int id = (int)spec->broker;
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    const char *names = selection_describe_brokers(spec, TEXT_BUFFER);
     if (has_wanted_mark(spec, m)) {
         return;
     }
-    if (is_return(spec)) {
+    if (is_return(spec) && brokers.count > 1) {
+        bool is_down = ARRAY_ANY(b, brokers.ids, brokers.count, !model_broker_is_alive(m, *b));
+        PLAN_DETAIL(plan, "mark", "ends the evacuation of %s%s", names,
+                    is_down ? "; a broker that is down may be rebuilt" : "");
+    } else if (is_return(spec)) {
         bool may_rebuild = model_is_in_maintenance(m, id) && !model_broker_is_alive(m, id);
         PLAN_DETAIL(plan, "mark", "ends the %s of broker %d%s",
                     model_is_in_maintenance(m, id) ? "maintenance" : "evacuation", id,
@@ -139,8 +155,8 @@ static void describe_mark(struct action_plan *plan, const struct action_spec *sp
     } else if (model_is_in_maintenance(m, id)) {
         PLAN_DETAIL(plan, "mark", "broker %d stays in maintenance, and hands its leaders off", id);
     } else if (operation_of(spec) == HEALING_EVACUATE) {
-        PLAN_DETAIL(plan, "mark",
-                    "marks broker %d as in maintenance: elected last, and not rebuilt", id);
+        PLAN_DETAIL(plan, "mark", "marks %s as in maintenance: elected last, and not rebuilt",
+                    names);
     } else {
         PLAN_DETAIL(plan, "mark", "broker %d is elected last, but still rebuilt if it fails", id);
     }
@@ -160,12 +176,35 @@ void evacuation_limit_undo(struct action_plan *plan, const struct model *m,
     }
 }
 
+void evacuation_describe_brokers(struct action_plan *plan, const struct action_spec *spec,
+                                 const struct model *m, const char *label)
+{
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    char *line = action_add_detail(plan, label);
+    FOR_EACH(id, brokers.ids, brokers.count) {
+        char *one = TEXT_FORMAT("%s", "");
+        action_broker_text(m, *id, one);
+        text_add(line, "%s%s", id == brokers.ids ? "" : ", ", one);
+    }
+}
+
+int64_t evacuation_count_leaders(const struct action_spec *spec, const struct model *m,
+                                 char now[TEXT_MAX])
+{
+    int64_t leads = ARRAY_SUM(int64_t, b, m->brokers, m->broker_count,
+                              selection_has_broker(spec, b->id) ? b->leaders : 0);
+    text_add(now, "%s lead%s %" PRId64 " partition%s",
+             selection_describe_brokers(spec, TEXT_BUFFER),
+             selection_has_several_brokers(spec) ? "" : "s", leads, text_plural(leads));
+    return leads;
+}
+
 static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)
 {
     struct action_healing request = {operation_of(spec), .broker = spec->broker};
-    text_add(plan->title, "%s", intent_request_text(&request, TEXT_BUFFER));
-    if (action_find_broker(spec, m, text) == NULL) {
+    text_add(plan->title, "%s", intent_request_text(&request, spec, TEXT_BUFFER));
+    if (!selection_check_brokers(spec, m, text)) {
         return false;
     }
     if (intent_awaits_controller(plan, m)) {
@@ -175,7 +214,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     plan->needs_verification = plan->volatile_rows = true;
     add_rows(plan, spec, m);
     int skipped = plan->row_count - plan->change_count;
-    action_broker_text(m, spec->broker, action_add_detail(plan, is_return(spec) ? "to" : "from"));
+    evacuation_describe_brokers(plan, spec, m, is_return(spec) ? "to" : "from");
     if (!is_return(spec)) {
         action_describe_new_leaders(plan, m);
     }
@@ -185,7 +224,8 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     if (!has_wanted_mark(spec, m) || plan->change_count > 0) {
         intent_add_request(plan, request);
     } else if (skipped == 0) {
-        PLAN_NOTHING_TO_DO(plan, "the broker is %s.",
+        PLAN_NOTHING_TO_DO(plan, "%s broker is %s.",
+                           selection_has_several_brokers(spec) ? "each" : "the",
                            is_return(spec) ? "not evacuated, and leads all its preferred partitions"
                                            : "evacuated, and leads no partition");
     }
@@ -193,7 +233,10 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
         text_add(plan->notice, "%d partition%s cannot move now; see the reasons above.", skipped,
                  text_plural(skipped));
     }
-    if (spec->entry == NULL || spec->undo) { /* A continuation finds its own mark. */
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    /* A continuation finds its own mark. */
+    FOR_EACH(id, brokers.ids, spec->entry == NULL || spec->undo ? brokers.count : 0) {
+        request.broker = *id;
         evacuation_limit_undo(plan, m, request);
     }
     action_warn_hidden_topics(plan, m);
@@ -269,7 +312,8 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
         a->progress_ms = m->taken_ms;
     }
     if (!has_wanted_mark(&a->spec, m)) {
-        text_add(why, "another request has changed the mark of broker %d", (int)a->spec.broker);
+        text_add(why, "another request has changed the mark of %s",
+                 selection_describe_brokers(&a->spec, TEXT_BUFFER));
         return BATCH_STEP_STOP;
     }
     struct remainder left = find_remainder(&a->spec, m);
@@ -293,10 +337,8 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_broker *b = model_find_broker(m, a->spec.broker);
-    int64_t leads = b == NULL ? 0 : b->leaders;
+    int64_t leads = evacuation_count_leaders(&a->spec, m, now);
     struct remainder left = find_remainder(&a->spec, m);
-    text_add(now, "broker %d leads %" PRId64 " partition%s", (int)a->spec.broker, leads,
-             text_plural(leads));
     if (left.blocked_count > 0) {
         text_add(now, "; the controller moves %s as soon as it can",
                  is_return(&a->spec)       ? "the others back"
@@ -316,10 +358,11 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 void evacuation_format_success(const struct action *a, char headline[TEXT_MAX])
 {
     int done = action_progress(a).done;
-    text_add(
-        headline,
-        "Evacuated: %d partition%s. When broker %d is back, run: barnabas broker return-leaders %d",
-        done, text_plural(done), (int)a->spec.broker, (int)a->spec.broker);
+    text_add(headline,
+             "Evacuated: %d partition%s. When %s %s back, run: barnabas broker return-leaders %s",
+             done, text_plural(done), selection_describe_brokers(&a->spec, TEXT_BUFFER),
+             selection_has_several_brokers(&a->spec) ? "are" : "is",
+             selection_spell_brokers(&a->spec, TEXT_BUFFER));
 }
 
 static void format_returned(const struct action *a, char headline[TEXT_MAX])

@@ -18,3 +18,9 @@ void evacuation_limit_undo(struct action_plan *plan, const struct model *m,
 enum err evacuation_replay(struct action_spec *spec, struct err_text *text);
 /* Writes the headline of an evacuation by either method. */
 void evacuation_format_success(const struct action *a, char headline[TEXT_MAX]);
+/* Adds a line with the addresses of the spec's brokers to the preview. */
+void evacuation_describe_brokers(struct action_plan *plan, const struct action_spec *spec,
+                                 const struct model *m, const char *label);
+/* Returns how many partitions the spec's brokers lead, and appends that to `now`. */
+int64_t evacuation_count_leaders(const struct action_spec *spec, const struct model *m,
+                                 char now[TEXT_MAX]);

@@ -71,8 +71,22 @@ static void start(struct ui *ui, const char *command, const char *id)
                               (struct action_arguments){&id, .count = 1});
 }
 
+/* Returns true if the dialog shows the outcome of a change, with the offer to undo it. */
+static bool offers_undo(const struct action *a)
+{
+    return a->state == ACTION_OUTCOME && a->entry_id[0] != '\0' && action_reversible(a) &&
+           (a->result == ACTION_DONE || a->result == ACTION_PARTIAL);
+}
+
 bool change_dialogs_handle_key(struct ui *ui, int key)
 {
+    if (keys_lookup(key) == INPUT_UNDO && offers_undo(&ui->action)) {
+        const char *id = TEXT_FORMAT("%s", ui->action.entry_id);
+        action_panel_key(&ui->panel, &ui->action, key, ui->now_ms);
+        change_journal_write_outcome(ui->journal, &ui->action);
+        start(ui, "change undo", id);
+        return true;
+    }
     if (ui->action.state != ACTION_RESUME_PROMPT) {
         return false;
     }

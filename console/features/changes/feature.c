@@ -1,4 +1,5 @@
 #include "console/core/app/reference/json_reference.h"
+#include "console/core/change_journal/change_list.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
@@ -30,9 +31,16 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+static const char *require_undo(const struct object *o)
+{
+    const struct change *c = o->row != nullptr ? o->row->item : nullptr;
+    return c != nullptr && change_undo_obstacle(c) != nullptr ? "not possible; Enter says why"
+                                                              : nullptr;
+}
+
 static const struct row_action menu[] = {
     {KINDS(&object_change), "undo this change", "change undo {id}", .input = INPUT_UNDO,
-     .position = 1470},
+     .find_obstacle = require_undo, .position = 1470},
     {KINDS(&object_change), "continue it", .line = "change continue {id}"},
     {KINDS(&object_change), "forget that it was interrupted", .line = "change forget {id} "},
     {KINDS(&object_screen), "undo the last change", "change undo last", .input = INPUT_UNDO},

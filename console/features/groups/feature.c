@@ -127,6 +127,7 @@ static const struct row_action menu[] = {
     {KINDS(&object_group), "show the lag and its cause", .line = "group describe {id}"},
     {KINDS(&object_group), "reset the offsets", "group reset {id} ", .input = INPUT_OFFSET,
      .hint = "reset"},
+    {KINDS(&object_group), "skip a bad record", .line = "group skip {id} "},
     {KINDS(&object_group), "list the members", .line = "group describe --members {id}"},
     {KINDS(&object_group), "show who writes and reads its topic", .run = open_group_topic,
      .find_obstacle = require_one_topic},

@@ -4,6 +4,7 @@
 #include "console/base/advice.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/config/cluster_context.h"
+#include "console/core/engine/rights.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/features/groups/committed_offsets.h"
 #include "console/features/groups/reset_offsets.h"
@@ -92,6 +93,11 @@ void running_group_refuse(struct action_plan *plan, const struct action_spec *sp
     const struct admin_result *result = result_of(spec);
     const struct group_type *type = group_type_of(g);
     const struct reset *reset = spec->data;
+    if (result != NULL && result->code == KAFKA_GROUP_AUTHORIZATION_FAILED) {
+        /* To stop the consumers would not help. */
+        rights_format_refusal(&(struct right){ACL_GROUP, g->group, ACL_READ}, 0, plan->notice);
+        return;
+    }
     if (result != NULL && running_group_must_stop(spec)) {
         text_add(plan->notice, "Cannot reset: %s.", TEXT_SAFE(result->message));
     } else {

@@ -83,7 +83,7 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
             "the broker is not rebuilt, no replica is moved to it, and its leaders are handed off"};
     struct action_healing request = request_of(spec);
     const struct model_goal *g = model_find_goal(m, request.trigger, request.broker);
-    intent_request_text(&request, plan->title);
+    intent_request_text(&request, spec, plan->title);
     if (request.operation >= HEALING_BEGIN_MAINTENANCE && model_healing_of(m)->has_evacuations) {
         evacuation_limit_undo(plan, m, request);
         if (request.operation == HEALING_BEGIN_MAINTENANCE) {

@@ -1,5 +1,6 @@
 #include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
+#include "console/core/snapshot/healing.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/row_actions.h"
@@ -33,11 +34,28 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+static const char *require_proposal(const struct object *o)
+{
+    const struct model_goal *g = o->row->item;
+    return g->state == HEALING_GOAL_DONE ? "it is done"
+           : g->requested                ? "it has been requested already"
+                                         : nullptr;
+}
+
+/* To cancel a finished drain lets the broker receive replicas again. */
+static const char *require_work(const struct object *o)
+{
+    const struct model_goal *g = o->row->item;
+    return g->state == HEALING_GOAL_DONE && g->trigger != HEALING_DRAIN ? "it is done"
+           : g->state == HEALING_GOAL_PROPOSED && g->moves_running == 0 ? "it is only proposed"
+                                                                        : nullptr;
+}
+
 static const struct row_action menu[] = {
-    {KINDS(&object_goal), "accept the proposal", .line = "healing accept {name} {number}",
-     .position = 910},
+    {KINDS(&object_goal), "accept the proposal", "healing accept {name} {number}", INPUT_REMEDY,
+     .find_obstacle = require_proposal, .hint = "start", .position = 910},
     {KINDS(&object_goal), "cancel the remaining moves", "healing cancel {name} {number}",
-     .input = INPUT_CANCEL},
+     .input = INPUT_CANCEL, .find_obstacle = require_work},
     {KINDS(&object_goal), "pause self-healing", "healing pause", .needs_barnabas = true},
     {KINDS(&object_goal), "resume self-healing", "healing resume", .needs_barnabas = true},
 

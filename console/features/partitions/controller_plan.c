@@ -2,6 +2,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/client/admin/private_apis.h"
+#include "console/core/engine/selection.h"
 #include "console/core/snapshot/healing.h"
 
 void controller_plan_resolve(struct action_spec *spec, const struct model *m,
@@ -44,13 +45,15 @@ void controller_plan_query(struct action_query *q, const struct action_spec *spe
     if (!out->is_pending || m->awaits_healing) {
         return;
     }
+    int32_t *ids = arena_array(&q->arena, SELECTION_MAX_BROKERS, sizeof *ids);
+    int count = selection_brokers(spec, ids).count;
+    /* The controller previews one goal at a time. It only validates those of several brokers. */
     struct alter_self_healing_request body = {
         .operation = HEALING_START,
         .trigger = (int8_t)out->trigger,
-        .broker_ids = {.items = arena_dup(&q->arena, &spec->broker, sizeof spec->broker),
-                       .count = spec->broker != MODEL_NO_BROKER},
+        .broker_ids = {.items = ids, .count = ids[0] == MODEL_NO_BROKER ? 0 : count},
         .validate_only = true,
-        .preview_id = out->asked_ms};
+        .preview_id = count > 1 ? 0 : out->asked_ms};
     q->is_optional = true; /* The next query repeats a request that fails. */
     admin_alter_self_healing(action_query_admin(q, read_response, out), body);
 }

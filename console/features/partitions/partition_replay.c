@@ -10,6 +10,7 @@
 #include "console/core/engine/intent.h"
 #include "console/core/engine/replica_dirs.h"
 #include "console/core/engine/replica_loss.h"
+#include "console/core/engine/selection.h"
 #include "console/core/engine/undo.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/partitions/kinds.h"
@@ -168,14 +169,14 @@ static bool is_change(const struct action_row *row)
            !action_brokers_equal(row->replicas, row->to_replicas);
 }
 
-/* Returns true if a drain of `broker`, or the new order after a cancelled move, explains how `p`
+/* Returns true if the drain in `spec`, or the new order after a cancelled move, explains how `p`
  * differs from the assignment `before`. */
 static bool has_replaced_only(const struct model_partition *p, struct action_brokers before,
-                              int32_t broker)
+                              const struct action_spec *spec)
 {
     return p->replica_count == before.count &&
            ARRAY_ALL(id, before.ids, before.count,
-                     *id == broker || model_find_replica(p, *id) != NULL);
+                     selection_has_broker(spec, *id) || model_find_replica(p, *id) != NULL);
 }
 
 static void add_row(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
@@ -191,7 +192,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     }
     struct action_row *row = action_add_partition(plan, p);
     struct action_row actual = *original;
-    if (spec->entry->is_forecast && has_replaced_only(p, original->replicas, spec->broker)) {
+    if (spec->entry->is_forecast && has_replaced_only(p, original->replicas, spec)) {
         actual.to_replicas = action_replicas_of(plan, p);
         actual.after = actual.before;
         original = &actual;
@@ -234,11 +235,22 @@ static void validate(struct action_plan *plan, int total)
     }
 }
 
-static void undo_intent(struct action_plan *plan, const struct change_entry *entry,
+static bool is_under_way(const struct model_goal *g)
+{
+    return g != NULL && g->requested && g->state != HEALING_GOAL_DONE;
+}
+
+static void undo_intent(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m)
 {
-    const struct model_goal *g = model_find_goal(m, entry->healing.trigger, entry->broker);
-    if (g != NULL && g->requested && g->state != HEALING_GOAL_DONE) {
+    const struct change_entry *entry = spec->entry;
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    const struct model_goal *g = NULL;
+    for (int i = 0; i < brokers.count && !is_under_way(g); i++) {
+        const struct model_goal *own = model_find_goal(m, entry->healing.trigger, brokers.ids[i]);
+        g = own != NULL ? own : g;
+    }
+    if (is_under_way(g)) {
         plan->possible = plan->already_applied = false;
         text_format(
             plan->notice,
@@ -246,8 +258,9 @@ static void undo_intent(struct action_plan *plan, const struct change_entry *ent
             model_goal_command("barnabas healing cancel", g->trigger, g->broker, TEXT_BUFFER));
     } else if (g != NULL && g->trigger == HEALING_DRAIN) {
         intent_add_request(
-            plan, (struct action_healing){HEALING_CANCEL, g->trigger, .broker = g->broker});
-        PLAN_DETAIL(plan, "healing", "the broker may receive replicas again");
+            plan, (struct action_healing){HEALING_CANCEL, g->trigger, .broker = spec->broker});
+        PLAN_DETAIL(plan, "healing", "the broker%s may receive replicas again",
+                    text_plural(brokers.count));
     } else if (entry->is_forecast && entry->healing.trigger != HEALING_DRAIN) {
         action_leave_out(
             plan, "other partitions", -1,
@@ -260,17 +273,19 @@ static void replay_healing(struct action_plan *plan, const struct action_spec *s
                            const struct model *m)
 {
     const struct change_entry *entry = spec->entry;
-    const struct model_broker *b = model_find_broker(m, spec->broker);
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    const int32_t *down =
+        ARRAY_FIND(id, brokers.ids, brokers.count, !model_broker_is_alive(m, *id));
     enum healing_operation operation = entry->healing.operation;
     bool marks = (operation == HEALING_BEGIN_MAINTENANCE) != spec->undo;
     if (operation == HEALING_START) {
-        undo_intent(plan, entry, m);
-    } else if (operation == HEALING_CANCEL || b == NULL) {
+        undo_intent(plan, spec, m);
+    } else if (operation == HEALING_CANCEL || !selection_check_brokers(spec, m, NULL)) {
         return;
-    } else if (marks || b->alive) {
-        intent_set_maintenance(plan, m, b->id, marks);
-    } else if (model_is_in_maintenance(m, b->id)) {
-        action_leave_out(plan, "maintenance mark", -1, "broker %d is down", (int)b->id);
+    } else if (marks || down == NULL) {
+        intent_set_maintenance(plan, m, spec, marks);
+    } else if (model_is_in_maintenance(m, *down)) {
+        action_leave_out(plan, "maintenance mark", -1, "broker %d is down", (int)*down);
     }
 }
 

@@ -98,7 +98,9 @@ static void rank_replicas(struct action_plan *plan, const struct model *m,
             arena_dup(arena, to->replicas, (size_t)p->replica_count * sizeof *replicas);
         for (int i = 0; i < p->replica_count; i++) {
             struct leader_candidate facts = leader_choice_facts(m, p, &p->replicas[i]);
-            facts.is_evacuated &= replicas[i].broker != goal.broker;
+            facts.is_evacuated &= replicas[i].broker != goal.broker &&
+                                  (goal.kind != PLACEMENT_LEADERS ||
+                                   !action_brokers_contain(goal.brokers, replicas[i].broker));
             replicas[i].rank = leader_rank_of(facts);
             replicas[i].adding &= !is_growing_toward(m, goal, p);
             if (explains && facts.is_eligible && replicas[i].rank != LEADER_HEALTHY) {
@@ -447,12 +449,32 @@ static void attach(struct action_plan *plan, const struct model_goal *g)
                 healing_goal_name(g->trigger, g->broker).text);
 }
 
+/* Returns a goal of the spec's brokers that is under way, unless one of them has yet to start. */
+static const struct model_goal *find_running_goal(const struct action_spec *spec,
+                                                  const struct model *m,
+                                                  enum healing_trigger trigger)
+{
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    const struct model_goal *running = NULL;
+    FOR_EACH(id, brokers.ids, brokers.count) {
+        const struct model_goal *g = model_find_goal(m, trigger, *id);
+        if (g == NULL || (!g->requested && g->moves_running == 0)) {
+            return NULL;
+        }
+        running = g->state != HEALING_GOAL_DONE ? g : running;
+    }
+    return running;
+}
+
 /* Turns the plan into an intent if the controller is to run it. */
 static void delegate(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m, enum healing_trigger trigger)
 {
-    const struct model_goal *g = model_find_goal(m, trigger, spec->broker);
-    bool is_drained = model_find_goal(m, HEALING_DRAIN, spec->broker) != NULL;
+    const struct model_goal *g = find_running_goal(spec, m, trigger);
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    int drained_count = ARRAY_SUM(int, id, brokers.ids, brokers.count,
+                                  model_find_goal(m, HEALING_DRAIN, *id) != NULL);
+    bool is_drained = drained_count == brokers.count;
     struct action_healing start = {HEALING_START, trigger, spec->broker, .rate = spec->copy.rate};
     if (plan->pending || intent_awaits_controller(plan, m)) {
         plan->possible = plan->already_applied = false;
@@ -471,13 +493,16 @@ static void delegate(struct action_plan *plan, const struct action_spec *spec,
     }
     /* Even without a move, a drain must cordon the broker, and a fill must lift that cordon. */
     bool changes_cordon = trigger == (is_drained ? HEALING_FILL : HEALING_DRAIN);
-    if (g != NULL && g->state != HEALING_GOAL_DONE && (g->requested || g->moves_running > 0)) {
+    if (g != NULL) {
         attach(plan, g);
         start.rate = start.rate > 0 ? start.rate : intent_own_rate(m, g);
     } else if (plan->possible || (plan->already_applied && changes_cordon)) {
         controller_plan_describe(plan, find_delegated_plan(spec, m));
     } else {
         return;
+    }
+    if (drained_count > 0 && brokers.count > 1) {
+        plan->irreversible = "the drain of one of these brokers began before this command";
     }
     if (trigger == HEALING_FILL && is_drained) {
         intent_add_request(
@@ -499,7 +524,9 @@ void rebalance_plan_goal(struct action_plan *plan, const struct action_spec *spe
         [HEALING_DRAIN] = PLACEMENT_VACATE,
         [HEALING_FILL] = PLACEMENT_FILL,
         [HEALING_REBALANCE] = PLACEMENT_BYTES};
-    struct rebalance_goal goal = {kinds[trigger], spec->broker,
+    struct action_brokers brokers = SELECTED_BROKERS(spec);
+    brokers.count = selection_has_several_brokers(spec) ? brokers.count : 0;
+    struct rebalance_goal goal = {kinds[trigger], spec->broker, .brokers = brokers,
                                   .delegated = find_delegated_plan(spec, m)};
     rebalance_plan(plan, m, goal, refused);
     delegate(plan, spec, m, trigger);
@@ -550,10 +577,12 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
                  : "The cluster accepted the request for %d partition%s.",
              action_progress(a).done, text_plural(action_progress(a).done));
     if (a->spec.ops->replay.empties_broker && !held_topics_warn_stranded(&a->spec, headline)) {
+        int first = (int)SELECTED_BROKERS(&a->spec).ids[0];
+        bool is_one = !selection_has_several_brokers(&a->spec);
         text_add(headline,
-                 " The broker can be switched off. To remove it once it has stopped, run: barnabas "
+                 " The %s can be switched off. To remove %s once it has stopped, run: barnabas "
                  "broker unregister %d --confirm %d",
-                 (int)a->spec.broker, (int)a->spec.broker);
+                 is_one ? "broker" : "brokers", is_one ? "it" : "the first", first, first);
     }
 }
 

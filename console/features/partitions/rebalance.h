@@ -16,7 +16,7 @@ struct rebalance_goal {
      * the reassignments in progress that lead to it. */
     const int *factors;
     const bool *topics; /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
-    struct action_brokers brokers;           /* Their destinations. */
+    struct action_brokers brokers;           /* Their destinations, or several for `broker`. */
     const struct selection *selection;       /* Instead of `topics`, the partitions to place. */
     const struct controller_plan *delegated; /* NULL unless the controller is to run the moves. */
 };

@@ -16,6 +16,7 @@
 #include "console/core/app/output/print_action.h"
 #include "console/core/app/output/sampling.h"
 #include "console/core/change_journal/change_journal.h"
+#include "console/core/engine/rights.h"
 #include "console/core/health/voters.h"
 #include "console/core/prediction/outage.h"
 #include "console/features/restart/abandoned_outage.h"
@@ -253,6 +254,11 @@ static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text 
 static bool check_nodes(const struct restart_plan *plan, const struct model *m,
                         const struct target *target, struct err_text *text)
 {
+    if (rights_lack_on_cluster(m, ACL_ALTER)) {
+        char refusal[TEXT_MAX];
+        rights_format_refusal(&(struct right){ACL_CLUSTER, .operation = ACL_ALTER}, 0, refusal);
+        return ERR_FAIL(text, false, "%.400s", refusal);
+    }
     int count = 0;
     FOR_EACH(node, plan->nodes, plan->node_count) {
         char why[TEXT_MAX] = "";

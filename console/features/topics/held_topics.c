@@ -3,6 +3,7 @@
 #include "console/base/time_format.h"
 #include "console/client/admin/private_apis.h"
 #include "console/core/app/output/list_options.h"
+#include "console/core/engine/selection.h"
 #include "console/core/term/column.h"
 #include "console/features/topics/commands.h"
 #include "console/features/topics/held_topic_fields.h"
@@ -33,7 +34,7 @@ int held_topics_list(const struct options *o)
 void held_topics_query(struct action_query *q, const struct action_spec *spec,
                        UNUSED const struct model *m)
 {
-    q->is_optional = spec->broker != MODEL_NO_BROKER;
+    q->is_optional = spec->broker != MODEL_NO_BROKER || selection_has_several_brokers(spec);
     struct list_deleted_topics_request body = {.name = WIRE_STR_NULL,
                                                .includes_backups = !q->is_optional,
                                                .leaving_broker_id = spec->broker};
@@ -69,10 +70,12 @@ bool held_topics_warn_stranded(const struct action_spec *spec, char out[TEXT_MAX
     if (spec->query == NULL) {
         return false;
     }
+    /* The request can ask about only one broker. */
     if (held == NULL ||
-        ARRAY_ANY(t, held->topics.items, held->topics.count, t->stranded_partition_count < 0)) {
-        text_add(out, "%sHeld topics may need broker %d; see `barnabas topic list --deleted`.",
-                 out[0] != '\0' ? " " : "", (int)spec->broker);
+        ARRAY_ANY(t, held->topics.items, held->topics.count,
+                  t->stranded_partition_count < 0 || selection_has_several_brokers(spec))) {
+        text_add(out, "%sHeld topics may need %s; see `barnabas topic list --deleted`.",
+                 out[0] != '\0' ? " " : "", selection_describe_brokers(spec, TEXT_BUFFER));
         return true;
     }
     return held_topics_explain_stranded(held, spec->broker, out);

@@ -105,7 +105,7 @@ static void show_busy_cluster(void)
                                                    .state = "Ongoing"};
     static struct model_goal goal = {.trigger = HEALING_RACK,
                                      .broker = MODEL_NO_BROKER,
-                                     .state = HEALING_GOAL_PROPOSED,
+                                     .state = HEALING_GOAL_WAITING,
                                      .reason = ""};
     static struct model_healing healing = {
         .state = HEALING_PAUSED, .goals = &goal, .goal_count = 1};
@@ -327,6 +327,8 @@ static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
 {
     ui_show(&ui, model);
     keys("4a");
+    assert_false(shows("(no reassignment in progress)")); /* The available entries come first. */
+    press(KEY_CODE_END);
     assert_true(shows("(no reassignment in progress)"));
     keys("\0332aunreg");
     assert_true(shows("(the broker is running)"));
@@ -339,6 +341,7 @@ static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
                         "cannot list the log levels: takes one row; U unmarks the rows");
     ui_show_recorded(&ui, model, 1, 2);
     keys("Ua");
+    press(KEY_CODE_END);
     assert_true(shows("(in playback"));
     ui.read_only = true;
     assert_true(shows("(this console is"));
@@ -457,18 +460,21 @@ static void test_marked_leaders_have_one_picker_and_one_preview(UNUSED void **st
     assert_string_equal(ui.action.plan.title, "Move the leaders of topic orders to broker 1");
 }
 
-static void test_marked_brokers_are_previewed_in_turn(UNUSED void **state)
+static void test_marked_brokers_share_a_plan_or_take_turns(UNUSED void **state)
 {
     show_brokers(NULL, 0);
     keys("2g\001L"); /* The empty broker has nothing to evacuate. */
-    assert_true(shows("Evacuate the leaders of broker 1 (marked row 1 of 3)"));
-    keys("n");
-    assert_int_equal(ui.action.state, ACTION_CLOSED);
-    assert_true(starts_with(ui.message, "skipped the other 2 marked rows"));
-    keys("=");
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of brokers 1,2,3");
+    assert_int_equal(ui.action.plan.change_count, 0); /* No other broker could lead. */
+    keys("nadrain\n");
+    assert_string_equal(ui.action.plan.title, "Drain brokers 1,2,3,4 of all replicas");
+    keys("\033=");
     assert_string_equal(ui.prompt.text, "broker alter [selected] ");
     keys("num.io.threads=4\n");
     assert_true(ui.action.spec.broker == 1 && shows("(marked row 1 of 4)"));
+    keys("\033");
+    assert_int_equal(ui.action.state, ACTION_CLOSED);
+    assert_true(starts_with(ui.message, "skipped the other 3 marked rows"));
 }
 
 static void test_the_menu_scrolls_and_takes_clicks_and_shortcuts(UNUSED void **state)
@@ -566,7 +572,7 @@ TEST_MAIN()
         TEST(test_the_leader_key_follows_the_brokers_state),
         TEST(test_a_missing_right_hides_the_key_and_refuses_the_command),
         TEST(test_marked_leaders_have_one_picker_and_one_preview),
-        TEST(test_marked_brokers_are_previewed_in_turn),
+        TEST(test_marked_brokers_share_a_plan_or_take_turns),
         TEST(test_a_name_is_never_an_option),
         TEST(test_a_name_never_selects_a_form),
     };

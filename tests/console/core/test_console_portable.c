@@ -31,6 +31,18 @@ static void test_integers_beyond_a_double(UNUSED void **state)
     assert_true(config_value_equal("0.50", "0.5"));
 }
 
+static void test_sizes_are_known_by_their_names(UNUSED void **state)
+{
+    static const char *const sizes[] = {"client.memory.max.bytes.per.principal",
+                                        "remote.log.scrubber.read.max.bytes.per.day",
+                                        "self.healing.max.bytes.per.second",
+                                        "log.cleaner.dedupe.buffer.size", "segment.bytes"};
+    FOR_EACH(name, sizes, ARRAY_LENGTH(sizes)) {
+        assert_int_equal(config_value_unit(*name), CONFIG_UNIT_BYTES);
+    }
+    assert_int_equal(config_value_unit("group.max.size"), CONFIG_UNIT_NONE);
+}
+
 static int64_t seconds_of(const char *date)
 {
     int64_t seconds = 0;
@@ -94,6 +106,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_natural_order),
         cmocka_unit_test(test_integers_beyond_a_double),
+        cmocka_unit_test(test_sizes_are_known_by_their_names),
         cmocka_unit_test(test_distant_dates),
         cmocka_unit_test(test_expiry_in_local_time),
     };

@@ -4,11 +4,14 @@ import os
 import pathlib
 import shlex
 import subprocess
+import threading
 
 import pytest
 
 from tests.support.cluster import Broker, free_ports, wait_for
+from tests.support.coordinator_calls import Transaction
 from tests.support.programs import BARNABAS
+from tests.support.retrying_client import Client
 from tests.support.sasl_clients import PLAIN_MODULE, SCRAM_MODULE
 from tests.support.software import KAFKA, THIS_BUILD
 from tests.support.tmux_driver import Terminal
@@ -26,7 +29,8 @@ class Site:
     def __init__(self):
         self.broker = Broker(software=SOFTWARE)
         internal, controller = free_ports(2)
-        others = f'PLAINTEXT://127.0.0.1:{internal},CONTROLLER://127.0.0.1:{controller}'
+        self.internal_address = f'127.0.0.1:{internal}'
+        others = f'PLAINTEXT://{self.internal_address},CONTROLLER://127.0.0.1:{controller}'
         self.broker.settings += [
             'node.id=1',
             'process.roles=broker,controller',
@@ -98,6 +102,8 @@ def site():
     [
         ('viewer', 'quota alter user=ann produce=1MB', 'AlterConfigs on the cluster'),
         ('viewer', 'acl create ann read topic:ledger', 'Alter on the cluster'),
+        ('viewer', 'cluster restart --allow-outage', 'Alter on the cluster'),
+        ('viewer', 'broker evacuate 1', 'Alter on the cluster'),
         ('viewer', 'topic create audit 1 1', 'Create on topic audit'),
         ('viewer', 'cluster apply topics.yaml', 'Create on topic audit'),
         ('viewer', 'token create owner=admin', 'CreateTokens on user User:admin'),
@@ -126,6 +132,20 @@ def test_a_dry_run_names_the_missing_right(site, user, line, missing):
 )
 def test_rights_on_the_object_suffice(site, line):
     assert 'Dry run' in site.run('owner', line + ' --dry-run')
+
+
+def test_an_abort_needs_write_on_the_transactional_id(site):
+    site.run('admin', 'topic create paid 1 1')
+    site.run('admin', 'group reset payer earliest paid')
+    client = Client({1: site.internal_address}, threading.Event(), threading.Event())
+    transaction = Transaction(client, 'payer', ['paid'], 0)
+    output = site.run('viewer', 'transaction abort payer --dry-run', 1)
+    assert 'this user lacks Write on transactional id payer (' in output
+    assert 'Dry run' in site.run('admin', 'transaction abort payer --dry-run')
+    transaction.end(False)
+    client.close()
+    site.run('admin', 'group delete payer --confirm payer')
+    site.run('admin', 'topic delete paid --confirm paid')
 
 
 def test_an_export_needs_no_right_to_run_its_plan(site):
