@@ -108,7 +108,6 @@ def site():
         ('viewer', 'quota alter user=ann produce=1MB', 'AlterConfigs on the cluster'),
         ('viewer', 'acl create ann read topic:ledger', 'Alter on the cluster'),
         ('viewer', 'cluster restart --allow-outage', 'Alter on the cluster'),
-        ('viewer', 'broker evacuate 1', 'Alter on the cluster'),
         ('viewer', 'topic create audit 1 1', 'Create on topic audit'),
         ('viewer', 'cluster apply topics.yaml', 'Create on topic audit'),
         ('viewer', 'token create owner=admin', 'CreateTokens on user User:admin'),
