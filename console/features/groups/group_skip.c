@@ -38,6 +38,7 @@ struct skip {
 struct skip_plan {
     struct dead_letters letters;
     enum group_type_id type;
+    bool may_pause;
 };
 
 static const char *parse_offset(void *member, const char *word)
@@ -425,10 +426,11 @@ static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
         describe_copies(plan, d, survey);
         describe_readers(plan, m, d);
     }
-    PLAN_DETAIL(plan, "commit", "while the group is paused, or else as soon as it has no members");
-    if (g->member_count > 0) {
-        running_group_warn_uncommitted(plan, m, g);
-    }
+    data->may_pause = running_group_find_uncommitted(plan, m, g) == NULL;
+    PLAN_DETAIL(plan, "commit", "%s",
+                data->may_pause ? "while the group is paused, or else as soon as it has no members"
+                                : "as soon as the group has no members; a pause could skip records "
+                                  "in the partitions without a commit");
     return true;
 }
 
@@ -461,7 +463,7 @@ static void send_step(struct admin_request *r, const struct action *a)
     commit_when_ready_start(
         r, a,
         &(struct commit_when_ready){.type = data->type,
-                                    .may_pause = true,
+                                    .may_pause = data->may_pause,
                                     .accepts_progress = true,
                                     .refusal = "Not skipped",
                                     .earlier_work =

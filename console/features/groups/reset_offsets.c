@@ -547,6 +547,9 @@ static bool is_blocked_by_members(const struct planner *pl)
 static void validate_targets(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
+    const char *uncommitted = pl->method == RESET_IN_PAUSE
+                                  ? running_group_find_uncommitted(plan, pl->model, pl->group)
+                                  : NULL;
     if (pl->waits) {
         PLAN_WAIT(plan, "Waiting for the log start and end offsets.");
     } else if (overshoots(pl)) {
@@ -555,6 +558,14 @@ static void validate_targets(const struct planner *pl)
         PLAN_NOTHING_TO_DO(plan, "%s",
                            pl->restores_moved ? "the group has reached its former offsets again."
                                               : "all offsets are already at the target.");
+    } else if (uncommitted != NULL) {
+        text_add(plan->notice,
+                 "Cannot reset: a pause could skip records in the partitions of %s that have no "
+                 "commit. %s",
+                 TEXT_SAFE(uncommitted),
+                 pl->spec->undo ? "Stop the consumers first."
+                                : "Name that topic to reset all its partitions, or add "
+                                  "--when-stopped and stop the consumers.");
     } else {
         plan->possible = true;
     }
@@ -632,7 +643,6 @@ static void warn_about_state(const struct planner *pl)
         PLAN_NOTE(plan,
                   "The consumers keep running. They give up the topics for a few seconds, and "
                   "then continue at the new offsets.");
-        running_group_warn_uncommitted(plan, pl->model, pl->group);
     } else if (pl->method == RESET_AT_ONCE && pl->group->member_count > 0) {
         PLAN_NOTE(plan, "No member subscribes to these topics, so the group keeps running. An undo "
                         "requires stopping its consumers.");

@@ -59,8 +59,8 @@ bool running_group_can_pause(const struct action_spec *spec)
     return result != NULL && !admin_failed(result) && !running_group_must_stop(spec);
 }
 
-void running_group_warn_uncommitted(struct action_plan *plan, const struct model *m,
-                                    const struct model_group *g)
+const char *running_group_find_uncommitted(const struct action_plan *plan, const struct model *m,
+                                           const struct model_group *g)
 {
     for (int i = 0; i < plan->row_count; i += action_rows_of_topic(plan, i)) {
         const struct model_topic *t = model_find_topic(m, plan->rows[i].topic);
@@ -76,15 +76,10 @@ void running_group_warn_uncommitted(struct action_plan *plan, const struct model
             count -= committed_offsets_find(g, t->name, row->partition) == MODEL_NONE;
         }
         if (count > 0) {
-            advice_add(action_add_notice(plan),
-                       "Consumers with auto.offset.reset=latest miss what arrives during the pause "
-                       "in %d partition%s without a commit. For them, first run: barnabas group "
-                       "reset %s current %s",
-                       count, text_plural(count), ADVICE_NAME(g->group),
-                       ADVICE_NAME_AFTER(g->group, t->name));
-            return;
+            return t->name;
         }
     }
+    return NULL;
 }
 
 void running_group_refuse(struct action_plan *plan, const struct action_spec *spec,

@@ -16,10 +16,11 @@ bool running_group_awaits_answer(const struct action_spec *spec, const struct mo
 bool running_group_can_pause(const struct action_spec *spec);
 /* Returns true if the coordinator knows of consumers that must stop. They need not be members. */
 bool running_group_must_stop(const struct action_spec *spec);
-/* Warns about the partitions of the plan's topics that have no commit, and get none. A pause takes
- * them away too, and their next owner starts where auto.offset.reset says. */
-void running_group_warn_uncommitted(struct action_plan *plan, const struct model *m,
-                                    const struct model_group *g);
+/* Returns a topic of the plan with a partition that has no commit and gets none, or NULL. The group
+ * must not be paused then. A consumer with auto.offset.reset=latest waits at offset 40 of that
+ * partition, offsets 40 to 49 arrive during the pause, and the consumer continues at 50. */
+const char *running_group_find_uncommitted(const struct action_plan *plan, const struct model *m,
+                                           const struct model_group *g);
 /* Writes the notice of a reset that the group's consumers prevent, with the ways out. */
 void running_group_refuse(struct action_plan *plan, const struct action_spec *spec,
                           const struct model_group *g);

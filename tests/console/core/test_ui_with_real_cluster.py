@@ -359,8 +359,8 @@ class ThreeBrokers(unittest.TestCase):
             terminal.keys('o')
             terminal.expect('^:group reset')
             terminal.keys(*'5', 'Enter')
-            terminal.expect('Cannot reset: the group has 1 active member')
-            terminal.keys('y')
+            terminal.expect('Press y, then type the name')
+            terminal.keys('n')
             terminal.expect('nothing was changed')
         finally:
             consumer.terminate()

@@ -123,16 +123,18 @@ def test_the_undo_of_a_finished_replay_repeats_nothing(node, member, has_committ
 
 
 @pytest.mark.slow
-def test_the_preview_names_other_partitions_without_a_commit(node):
+def test_a_partition_without_a_commit_is_never_paused(node):
     node.command('topic', 'create', 'wide', '3')
     with node.broker(1).connect() as conn:
         wait_for('the record', lambda: conn.produce('wide', {0: batch_of([b'order'])})[0][0] == 0)
     node.command('group', 'reset', 'g', '0', 'wide:0')
     member = Member(node.broker(1), position=12)
-    for command in ('reset', 'g', '1', 'wide:0'), ('skip', 'g', 'wide:0', '0'):
-        preview = node.command('group', *command, '--dry-run')
-        assert 'in 2 partitions without a commit. For them, first run: barnabas group reset g current wide' in preview
-    assert 'without a commit' not in node.command('group', 'reset', 'g', 'current', 'wide', '--dry-run')
+    refusal = refusal_of(node, 'group', 'reset', 'g', '1', 'wide:0', '--confirm', 'g')
+    assert 'a pause could skip records in the partitions of wide that have no commit' in refusal
+    refusal = refusal_of(node, 'group', 'skip', 'g', 'wide:0', '0', '--confirm', 'g', '--timeout', '5')
+    assert 'the group still has members' in refusal
+    assert 'paused group' not in node.logs()
+    assert 'Reset: 3 offsets' in node.command('group', 'reset', 'g', 'earliest', 'wide', '--confirm', 'g')
     member.stop()
 
 
