@@ -360,7 +360,7 @@ class ThreeBrokers(unittest.TestCase):
             terminal.expect('^:group reset')
             terminal.keys(*'5', 'Enter')
             terminal.expect('Press y, then type the name')
-            terminal.keys('n')
+            terminal.keys('Escape')
             terminal.expect('nothing was changed')
         finally:
             consumer.terminate()
