@@ -231,7 +231,7 @@ def test_zookeeper_is_replaced_by_a_controller_without_a_port():
 @slow
 def test_groups_and_transactions_work_without_replication_settings():
     container = Container({**CONFLUENT, 'KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS': 0}).start()
-    container.kcat('-P', '-t', 'orders', '-Xtransactional.id=shop', data='paid\n')
+    container.kcat('-P', '-t', 'orders', '-m60', '-Xtransactional.id=shop', data='paid\n')
     assert container.kcat('-G', 'billing', '-Xauto.offset.reset=earliest', '-c1', 'orders') == 'paid\n'
 
 
@@ -306,7 +306,7 @@ def test_authorizer_of_zookeeper_is_enforced():
         'KAFKA_SASL_ENABLED_MECHANISMS': 'PLAIN', 'KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL': 'PLAIN', 'KAFKA_CREATE_TOPICS': 'orders:1:1',
         'KAFKA_OPTS': '-Djava.security.auth.login.config=/etc/kafka/secrets/jaas.conf', 'KAFKA_SUPER_USERS': 'User:admin',
         'KAFKA_AUTHORIZER_CLASS_NAME': 'kafka.security.authorizer.AclAuthorizer'}, {'/etc/kafka/secrets': Volume({'jaas.conf': jaas})}).start()
-    container.kcat('-P', '-t', 'orders', '-Xtransactional.id=shop', *login('admin', 'a'), data='paid\n')
+    container.kcat('-P', '-t', 'orders', '-m60', '-Xtransactional.id=shop', *login('admin', 'a'), data='paid\n')
     assert 'authorization failed' in container.kcat('-L', '-t', 'orders', *login('guest', 'g'))
 
 

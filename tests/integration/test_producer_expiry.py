@@ -140,7 +140,7 @@ def test_other_brokers_read_the_producers(get_software):
     cluster = Cluster(1, 'transaction.state.log.num.partitions=1').start()
     node = cluster.broker(1)
     cluster.command('topic', 'create', TOPIC, '1', '1')
-    node.kcat('-P', '-t', TOPIC, '-X', 'transactional.id=once', data=b'paid\n')
+    node.kcat('-P', '-t', TOPIC, '-m60', '-X', 'transactional.id=once', data=b'paid\n')
     # Until the coordinator has stored that the commit is complete, a restart would write the marker again.
     with node.connect() as conn:
         wait_for('the end of the commit', lambda: conn.call('DescribeTransactions', 0, TransactionalIds=['once'])[

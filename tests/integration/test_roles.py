@@ -41,7 +41,7 @@ def site(tmp_path):
     site.console('topic', 'create', 'orders', '1')
     site.console('topic', 'produce', 'orders', data='confidential\n')
     site.run('kcat', '-F', 'prod/admin.kcat', '-q', '-e', '-Xauto.offset.reset=earliest', '-G', 'billing', 'orders')
-    site.run('kcat', '-F', 'prod/admin.kcat', '-P', '-t', 'orders', '-Xtransactional.id=payments', data='confidential\n')
+    site.run('kcat', '-F', 'prod/admin.kcat', '-P', '-t', 'orders', '-m60', '-Xtransactional.id=payments', data='confidential\n')
     site.console('group', 'mute', 'billing')
     site.console('user', 'provision', 'shop', 'write=orders')
     return site

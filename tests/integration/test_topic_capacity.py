@@ -18,7 +18,7 @@ def test_a_full_node_warns_refuses_and_keeps_working():
         assert conn.create_topic('more', 100, 1) == POLICY_VIOLATION
         conn.call('Metadata', 4, Topics=[dict(Name='automatic')], AllowAutoTopicCreation=True)
         cluster.broker(1).wait_log('cannot create topic automatic: node 1 has memory for')
-        cluster.kcat('-P', '-t', 'orders', '-Xtransactional.id=shop', data=b'paid\n')
+        cluster.kcat('-P', '-t', 'orders', '-m60', '-Xtransactional.id=shop', data=b'paid\n')
         assert cluster.kcat('-G', 'billing', '-o', 'beginning', '-c', '1', 'orders') == b'paid\n'
         assert conn.delete_topic('large') == conn.create_topic('more', 100, 1) == 0
 

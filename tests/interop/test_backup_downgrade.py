@@ -80,7 +80,7 @@ class BackedUpCluster(Cluster):
     def check_tenant(self, value):
         """The coordinators' records for an authenticated principal have a header that names their owner."""
         tenant = ['-b', self.tenant_address, *TENANT_LOGIN]
-        self.kcat(*tenant, '-P', '-t', 'tenant', '-Xtransactional.id=tenant', data=value)
+        self.kcat(*tenant, '-P', '-t', 'tenant', '-m60', '-Xtransactional.id=tenant', data=value)
         received = self.kcat(*tenant, '-q', '-c', '1', '-Xauto.offset.reset=earliest', '-G', 'tenant', 'tenant')
         assert received.split() == [value], received
 
