@@ -40,6 +40,7 @@ struct search {
     double least_space_bytes[LEADERS]; /* Of the partitions that are balanced by each measure. */
     struct group groups[LEADERS][MAX_GROUPS];
     int *group_of; /* For each broker. */
+    bool spares_leaders; /* Only followers may move. */
 };
 
 struct candidate {
@@ -232,7 +233,7 @@ static bool improve_replicas(struct search *s, struct item *it)
     struct candidate best = {NO_SCORE, NONE, NONE};
     for (int i = 0; i < it->count; i++) {
         int from = it->brokers[i];
-        if (!may_leave(p, it, from)) {
+        if (!may_leave(p, it, from) || (s->spares_leaders && from == it->original[0])) {
             continue;
         }
         for (int k = 0; k < MAX_GROUPS; k++) {
@@ -374,6 +375,14 @@ void planner_balance_replicas(struct planner *p)
     if (p->goal.kind == PLACEMENT_BYTES) {
         sweep(&s, bytes_first, sizeof bytes_first / sizeof *bytes_first, improve_replicas);
         return;
+    }
+    /* A fill first takes what it can from followers. The controller plans again after each step,
+     * when the new broker may have its leaders already. If only broker 3 then has a surplus, 3,1,2
+     * must not become 4,1,2 while 1,3,2 could become 1,4,2. */
+    if (p->goal.kind == PLACEMENT_FILL) {
+        s.spares_leaders = true;
+        sweep(&s, topics_first, 1, improve_replicas);
+        s.spares_leaders = false;
     }
     do {
         sweep(&s, topics_first, sizeof topics_first / sizeof *topics_first, improve_replicas);
