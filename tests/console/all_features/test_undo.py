@@ -259,6 +259,9 @@ def of_settings(noun, target, key, other):
 # Actions that disturb the cluster come last.
 ACTIONS = {
     'partition elect --to': of_partitions('t-0 --to 1'),
+    'partition move-leader': of_partitions('t-0 1'),
+    'partition move-leader --to': of_partitions('t-0 --to 1'),
+    'partition move-leader --spread': of_partitions('t'),
     'partition elect': of_partitions('t'),
     'partition reassign': of_partitions('t-0 1,3'),
     'topic alter --replication-factor': of_partitions('t --replication-factor 3', confirm='t'),

@@ -122,7 +122,12 @@ class ConsoleOnAMock(unittest.TestCase):
                                 (('messages', 'nosuch:0'), 'topic nosuch: not found')):
                 for form in 'table', 'json', 'csv':
                     status, shown, errors = once(mock, *args, '--format', form)
-                    self.assertEqual((status, shown), (3, ''), args)
+                    self.assertEqual(status, 3, args)
+                    if form == 'json' and shown:
+                        error = 'not_found' if message.endswith('not found') else 'unknown'
+                        self.assertEqual(json.loads(shown), {'error': error, 'message': message}, args)
+                    else:
+                        self.assertEqual(shown, '', args)
                     self.assertIn(message, errors)
             for args in ('partitions', 'orders'), ('group', 'readers'), ('topic describe --config', 'orders'), ('broker describe --config', '1'):
                 self.assertEqual(once(mock, *args)[0], 0, args)
@@ -151,7 +156,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 for args in ('group', 'reset', 'readers', 'earliest'), ('group', 'delete', 'readers'):
                     done = command(mock, folder, *args)
                     self.assertIn('not all groups could be listed', done.stderr)
-                    self.assertIn(reason, done.stderr)
+                    # Unlike a broker, the mock answers a request that follows the muted one on its connection.
+                    self.assertRegex(done.stderr, reason + '|response has correlation id' * ('mute' in fault))
         brokers = [{'id': 1}, {'id': 2}, {'id': 3, 'dead': True}]
         offsets = {'name': '__consumer_offsets', 'partitions': 3, 'replicas': 1, 'min_insync': 1}
         with Mock(brokers=brokers, topics=[offsets], groups=[]) as mock:

@@ -59,12 +59,14 @@ def test_offsets_of_an_unsubscribed_topic_are_deleted_while_the_group_runs():
     for options in (), ('--standard-apis',):
         group = describe(cluster, *options)
         assert (group['lag'], [o['unsubscribed'] for o in group['offsets']]) == (0, [False, True])
-    for words in ('none', 'new'), ('none',), ('latest', 'old'):
+    for words in ('none', 'new'), ('none',), ('latest', 'old', '--standard-apis'):
         with pytest.raises(AssertionError, match='1 active member'):
             cluster.command('group', 'reset', GROUP, *words)
+    with pytest.raises(AssertionError, match='requires --confirm'):
+        cluster.command('group', 'reset', GROUP, 'latest', 'old')
     for target in 'latest', '2099-01-01T00:00:00':
         with pytest.raises(AssertionError, match='offset 10 -> 50'):
-            cluster.command('group', 'reset', GROUP, target, 'old', '--dry-run')
+            cluster.command('group', 'reset', GROUP, target, 'old', '--dry-run', '--standard-apis')
     cluster.command('group', 'reset', GROUP, 'none', 'old')
     assert [o['topic'] for o in describe(cluster)['offsets']] == ['new']
 
