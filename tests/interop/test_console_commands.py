@@ -247,7 +247,7 @@ def compare_resets(s):
     at = s.timestamps[6]
     times = (iso(at), iso(at + 1), iso(at, suffix='Z'), iso(at, ZONE_OFFSET, '+05:30'),
              iso(at, datetime.timedelta(hours=-8), '-08'), iso(0), iso(s.now_ms), '2026-02-30T00:00:00.000',
-             '2026-01-01T24:00:00.000', '2026-01-01T00:00:00.000+25:00', 'yesterday')
+             '2026-01-01T24:00:00.000', '2026-01-01T00:00:00.000+25:00', 'someday')
     basic = [case('earliest', '--to-earliest'), case('latest', '--to-latest'), case('3', '--to-offset 3'), case('PT3H', '--by-duration PT3H'),
              case('latest', '--to-latest', scope='history:1')]
     s.compare(commit, s.committed, *basic,

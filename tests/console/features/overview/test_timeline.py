@@ -86,7 +86,7 @@ def test_a_loss_is_reported_until_it_is_acknowledged():
     assert {row['node'] for row in rows} == {'1'} and 'node_started' in {row['kind'] for row in rows}
     assert 'is complete only since' in rows[0]['not_checked']
     assert events(cluster, '--to 1h') == events(cluster, '--topic other') == events(cluster, '--group clicks') == []
-    run(cluster, 'cluster describe --events --from yesterday', 2)
+    run(cluster, 'cluster describe --events --from someday', 2)
 
     cluster.broker(1).kill9()
     cluster.broker(3).kill9()
