@@ -9,6 +9,7 @@ enum statistics_section_bit {
     STATISTICS_DELIVERIES = 1 << 4,
     STATISTICS_MIRRORS = 1 << 5,
     STATISTICS_METRICS = 1 << 8,
+    STATISTICS_PAST = 1 << 9,
 };
 
 /* How long a coordinator waits for its followers before it reports offsets as unconfirmed. That is

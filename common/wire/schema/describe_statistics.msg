@@ -9,6 +9,13 @@ request describe_statistics_request versions 0 flexible 0- key 20001
   cursor bytes 0-  # Opaque: the last cursor that this broker returned, or empty.
   max_entries int32 0-  # Partitions, groups, offsets and deliveries in one response. 0 selects the broker's limit.
   clients_since_ms int64 0-  # The last clients.uptime_ms of this incarnation, or 0 for all clients.
+  # For section 512, which lists the topics and groups of the last eight days. Without ids, it lists the topics
+  # that were written in the last day, and the groups that have stalls.
+  past past 0- null 0- tag 11270 0- default null
+    series int32 0-  # One bit for each enum activity_series that the records should have.
+    topic_ids []uuid 0-  # At most ACTIVITY_NAMES_MAX of each.
+    group_ids []string 0-
+    first_slot int32 0-  # next_slot of the previous page, or 0.
 response describe_statistics_response versions 0 flexible 0- key 20001
   struct client_counters  # The bytes are those of whole requests and responses.
     requests int64 0-
@@ -341,3 +348,12 @@ response describe_statistics_response versions 0 flexible 0- key 20001
 
   # Section 256: the node's metrics, in the Prometheus text format. Empty unless only this section is requested.
   metrics bytes 0- tag 10351 0-
+
+  # Section 512: what this broker has seen as a leader and a coordinator (activity.msg). Null unless only this section
+  # is requested, and the broker records. It has the objects that the caller may DESCRIBE; a group also needs that on
+  # all of its topics. Writers need DESCRIBE on the cluster.
+  past past 0- null 0- tag 11270 0- default null
+    coverage bytes 0-  # An activity_coverage.
+    records bytes 0-  # A sequence of activity_record.
+    hidden_groups []string 0-  # The requested groups that have a record, but a topic that the caller may not DESCRIBE.
+    next_slot int32 0-  # 0 in the last page.

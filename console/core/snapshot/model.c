@@ -7,6 +7,7 @@
 #include "console/core/snapshot/facts.h"
 #include "console/core/snapshot/fields.h"
 #include "console/core/snapshot/groups/group_type.h"
+#include "console/core/snapshot/past.h"
 #include "console/core/snapshot/timeline.h"
 
 /* The reference count is the only field that changes once a model is shared. */
@@ -29,6 +30,8 @@ void model_unref(const struct model *m)
     if (own != NULL && --own->refs == 0) {
         model_unref(own->base);
         timeline_unref(own->timeline);
+        past_unref(own->past);
+        past_unref(own->past_details);
         arena_free(&own->arena);
         mem_free(own);
     }

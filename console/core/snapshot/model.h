@@ -788,6 +788,9 @@ struct model {
     int event_count;
     /* A reference, which a copy lacks, or NULL. See timeline.h. */
     struct timeline *timeline ROW(0, FIELD_LOCAL);
+    /* References, which a copy and a recording lack, or NULL. Read them with past.h. */
+    struct cluster_past *past ROW(0, FIELD_LOCAL);
+    struct cluster_past *past_details ROW(0, FIELD_LOCAL);
     struct history_source *history_sources;
     int history_source_count;
     /* The part of the timeline that is in a recording. */
