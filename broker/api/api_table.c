@@ -4,6 +4,7 @@
  * common/wire/api_versions.txt, because they also bind the console. */
 #include "broker/api/admin/adoptable_strays.h"
 #include "broker/api/admin/history.h"
+#include "broker/api/admin/list_shared_entries.h"
 #include "broker/api/handlers.h"
 #include "common/wire/message_keys.h"
 
@@ -250,6 +251,9 @@ static const struct api_row rows[] = {
     {WIRE_RELAY, API_BROKER, API_SERIAL, api_relay, {CLUSTER(DESCRIBE)}},
     {WIRE_RESET_OFFSETS, API_BROKER, API_SERIAL, api_reset_offsets,
      {WHOLE(READ, GROUP, "group_id", .audit = true), IN_HANDLER}},
+    {WIRE_ALTER_SHARED_ENTRY, API_FORWARDED, API_SERIAL, api_controller_call,
+     {{.kind = ACCESS_HANDLER, .audit = true}}},
+    {WIRE_LIST_SHARED_ENTRIES, API_BROKER, API_SERIAL, api_list_shared_entries, {IN_HANDLER}},
 };
 /* clang-format on */
 

@@ -63,6 +63,19 @@ static struct api_call *prepare_call(struct request *request, void (*cancel)(str
     return &forwarded->call;
 }
 
+static enum kafka_error authorize_for_controller(const struct request *request, int operation,
+                                                 int resource_type, const struct wire_str *name,
+                                                 bool is_required)
+{
+    enum acl_resource_type type = (enum acl_resource_type)resource_type;
+    if (is_required) {
+        return api_authorize(request, (enum acl_operation)operation, type, *name);
+    }
+    return api_is_allowed(request, (enum acl_operation)operation, type, *name)
+               ? KAFKA_NONE
+               : KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+}
+
 void api_controller_call_then(struct request *request,
                               void (*then)(struct request *request, void *response))
 {
@@ -70,6 +83,8 @@ void api_controller_call_then(struct request *request,
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
     call->client_principal = request->context.principal->text;
+    call->client_host = request->context.peer.host;
+    call->authorize = authorize_for_controller;
     call->scheduler_client = request->client;
     call->admit_mutation = throttling_admit_mutation;
     call->lacks_cluster_alter = !api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);

@@ -1,2 +1,2 @@
-module(controller FOLDERS . brokers healing partitions security topics
+module(controller FOLDERS . brokers healing partitions security shared topics
   USES memory metrics metadata config env placement acl regex sasl wire base)

@@ -3,6 +3,7 @@
 #include "broker/controller/brokers/broker_failover.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/shared/entry_upkeep.h"
 #include "broker/controller/topics/defaults_review.h"
 #include "broker/controller/topics/deleted_topics.h"
 #include "broker/controller/topics/final_uploads.h"
@@ -84,6 +85,7 @@ static void drop_active_state(struct controller *controller)
     delegation_tokens_stop(controller);
     healing_stop(controller);
     defaults_review_stop(controller);
+    entry_upkeep_stop(controller);
     env_timer_cancel(controller->env, &controller->purge_timer);
     drop_uncommitted(controller);
     RELEASE_AND_NULL(image_free, controller->image);
@@ -186,6 +188,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
              controller->config.node_id, epoch, image_topic_count(controller->image),
              image_broker_count(controller->image), image_offset(controller->image));
     final_uploads_start(controller);
+    entry_upkeep_start(controller);
     struct record_list records = {0};
     bootstrap_records(controller, &records);
     bool ok = records.count == 0 || controller_append(controller, &records, false) == ERR_NONE;

@@ -144,6 +144,7 @@ struct controller {
     struct capacity_charge *charges; /* of the current request; see capacity.h */
     struct policies *policies;       /* NULL until a request needs them */
     struct healing *healing;         /* NULL unless self-healing runs */
+    struct entry_upkeep *entry_upkeep; /* NULL while the controller is inactive */
     struct env_timer session_timer;
     struct env_timer balance_timer;
     struct env_timer purge_timer;           /* See deleted_topics.h. */

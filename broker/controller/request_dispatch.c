@@ -2,6 +2,7 @@
 #include "broker/controller/brokers/broker_failover.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/security/policies.h"
+#include "broker/controller/shared/alter_entry.h"
 #include "broker/controller/topics/adopt_topic.h"
 #include "broker/controller/topics/deleted_topics.h"
 #include "broker/controller/topics/restore_points.h"
@@ -56,6 +57,7 @@ static const struct controller_api apis[] = {
     {API(WIRE_ALTER_POLICIES, alter_policies), .may_span_batches = true},
     {API(WIRE_DESCRIBE_SELF_HEALING, describe_self_healing)},
     {API(WIRE_ALTER_SELF_HEALING, alter_self_healing)},
+    {API(WIRE_ALTER_SHARED_ENTRY, alter_shared_entry)},
 };
 
 static const struct controller_api *api_of(int16_t api_key)

@@ -171,7 +171,7 @@ bool audit_read_line(const struct audit_batch *batch, struct audit_reader *reade
 void audit_write(struct env *env, struct audit_batch *batch, bool is_confirmed)
 {
     batch->is_unconfirmed = !is_confirmed;
-    if (batch->line_count > 0) {
+    if (batch->line_count > 0 && !batch->skips_history) {
         add_to_history(env, batch);
     }
     if (process_output != NULL && batch->line_count > 0) {

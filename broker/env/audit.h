@@ -29,6 +29,7 @@ struct audit_batch {
     bool is_unconfirmed;
     bool is_access; /* See audit_write_access(). */
     bool is_warning;
+    bool skips_history; /* Consoles show what the lines describe from its stored rows. */
 };
 
 /* An output that writes batches off the event loop. Without one, lines go to the logger's sink. */

@@ -72,6 +72,12 @@ static const struct audit_action {
     {"loaded changed ", "reload"},
     {"reloaded ", "reload"},
 
+    {"stored the shared ", "store_shared_entry"},
+    {"updated the shared ", "update_shared_entry"},
+    {"took over the shared ", "take_over_shared_entry"},
+    {"deleted the shared ", "delete_shared_entry"},
+    {"displaced shared entries", "delete_shared_entry"},
+
     {"reassigned ", "reassign"},
     {"cancelled the reassignment ", "cancel_reassignment"},
     {"assigned ", "alter_log_dir"},

@@ -4,7 +4,7 @@
  * or a planned outage still applies, an evacuation or an intent moves nothing, and a drained broker
  * gets no replicas. A policy's rule, a purge and a final upload are ignored. A move is not
  * throttled, and a cancelled one stays out of rebalances. A topic with such a replication default
- * keeps its replicas and minimum ISR.
+ * keeps its replicas and minimum ISR. A shared entry is not listed.
  *
  * A held topic with an unreadable row is not listed, but its data stays until a disk needs the
  * space. A deleted backup keeps its objects, and so does a former name, although they cannot be

@@ -4,6 +4,7 @@
 #include "common/wire/messages/stored_values.h"
 #include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
+#include "common/wire/shared_entries.h"
 #include "common/wire/store_lease.h"
 #include "common/wire/stored_rows.h"
 #include "common/wire/stored_text.h"
@@ -113,6 +114,27 @@ static bool is_valid_lease(const void *value)
                      *c != 0 && strchr("0123456789abcdefork-/", *c) != NULL);
 }
 
+static bool is_valid_shared_entry(const void *value)
+{
+    const struct stored_shared_entry *entry = value;
+    return (uint32_t)entry->size_bytes <= SHARED_STORE_MAX_BYTES &&
+           (uint8_t)entry->kind < SHARED_KIND_COUNT &&
+           (uint8_t)entry->lease <= SHARED_LEASE_LAPSED && is_amount(entry->version) &&
+           is_amount(entry->author.time_ms) && is_amount(entry->editor.time_ms) &&
+           is_amount(entry->expires_ms) && entry->object_count > 0 &&
+           entry->object_part_count > 0 && entry->part_count >= entry->object_part_count &&
+           entry->part_count <= STORED_PARTS_MAX;
+}
+
+/* The types are those of enum acl_resource_type. */
+static bool is_valid_shared_part(const void *value)
+{
+    enum { FIRST_TYPE = 2, LAST_TYPE = 7 };
+    const struct stored_shared_part *part = value;
+    return ARRAY_ALL(object, part->objects.items, part->objects.count,
+                     object->resource_type >= FIRST_TYPE && object->resource_type <= LAST_TYPE);
+}
+
 /* The resources are part of the metadata log's format. Kafka requires that they fit an int32. */
 const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
     [STORED_CLUSTER] = {"cluster", "-1000", 64, STORED_BY_NAME, &wire_stored_fact,
@@ -172,6 +194,10 @@ const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT] = {
                             &wire_stored_number, .is_valid = is_valid_count},
     [STORED_STORE_LEASE] = {"store-lease", "-1090", 1, STORED_BY_NAME, &wire_stored_lease,
                             .is_valid = is_valid_lease},
+    [STORED_SHARED_ENTRIES] = {"shared-entries", "-1100", SHARED_ENTRIES_MAX, STORED_BY_ENTRY,
+                               &wire_stored_shared_entry, .is_valid = is_valid_shared_entry},
+    [STORED_SHARED_PARTS] = {"shared-parts", "-1101", 2 * SHARED_ENTRIES_MAX, STORED_BY_ENTRY_PART,
+                             &wire_stored_shared_part, .is_valid = is_valid_shared_part},
 };
 
 static struct stored_key join_key(const char *start, const char *separator, int32_t number)
@@ -196,6 +222,12 @@ struct stored_key stored_key_of_part(const struct uuid *topic_id, int32_t index)
     return join_key(UUID_TEXT(topic_id), "/", index);
 }
 
+struct stored_key stored_key_of_entry_part(const char *id, int32_t index)
+{
+    static_assert(sizeof(struct stored_key) >= SHARED_ID_MAX_BYTES + sizeof "/2147483647");
+    return join_key(id, "/", index);
+}
+
 struct stored_key stored_key_of_goal(int trigger, int32_t broker_id)
 {
     return join_key(healing_trigger_name(trigger), ":", broker_id);
@@ -214,6 +246,18 @@ static bool get_topic_id(const char **at, struct uuid *id)
     snprintf(text, sizeof text, "%.*s", (int)sizeof text - 1, *at);
     *at += strlen(text);
     return uuid_parse(text, id) && strcmp(text, UUID_TEXT(id)) == 0;
+}
+
+static bool get_entry_id(const char **at)
+{
+    struct wire_str id = {*at, (int32_t)MIN(strcspn(*at, "/"), (size_t)SHARED_ID_MAX_BYTES + 1)};
+    *at += id.size;
+    return shared_entry_is_valid_id(id);
+}
+
+static bool get_index(const char **at, char separator, int64_t *index)
+{
+    return *(*at)++ == separator && stored_get_number(at, 0, INT32_MAX, index);
 }
 
 /* Accepts only what the stored_key_of functions produce, so that no two keys name the same thing.
@@ -238,16 +282,20 @@ static bool parse_key(enum stored_key_kind kind, const char *key, struct stored_
         break;
     case STORED_BY_PARTITION:
     case STORED_BY_PART:
-        is_valid = get_topic_id(&at, &parts->topic_id) && *at++ == separator &&
-                   stored_get_number(&at, 0, INT32_MAX, &index);
+        is_valid = get_topic_id(&at, &parts->topic_id) && get_index(&at, separator, &index);
+        break;
+    case STORED_BY_ENTRY:
+        is_valid = get_entry_id(&at);
+        break;
+    case STORED_BY_ENTRY_PART:
+        is_valid = get_entry_id(&at) && get_index(&at, '/', &index);
         break;
     case STORED_BY_GOAL:
         is_valid = stored_get_trigger(&at, &index) && *at++ == ':' &&
                    stored_get_number(&at, -1, INT32_MAX, &node_id) && is_goal(index, node_id);
         break;
     case STORED_BY_NODE_SLOT:
-        is_valid = stored_get_number(&at, 0, INT32_MAX, &node_id) && *at++ == ' ' &&
-                   stored_get_number(&at, 0, INT32_MAX, &index);
+        is_valid = stored_get_number(&at, 0, INT32_MAX, &node_id) && get_index(&at, ' ', &index);
         break;
     }
     parts->node_id = (int32_t)node_id;

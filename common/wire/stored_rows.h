@@ -33,6 +33,8 @@ enum stored_table {
     STORED_EVACUATIONS,
     STORED_REPLICATION_DEFAULTS,
     STORED_PLANNED_OUTAGES,
+    STORED_SHARED_ENTRIES,
+    STORED_SHARED_PARTS,
     STORED_TABLE_COUNT
 };
 
@@ -46,6 +48,8 @@ enum { STORED_NAME_HASHES = 16384 };
 #define STORED_KEY_BACKUP_HISTORY "created.with.backup.history"
 /* The metadata offset of the last change to STORED_BLOCKED_PRINCIPALS. */
 #define STORED_KEY_BLOCKS_OFFSET "blocked.principals.offset"
+/* The metadata offset of the last change to STORED_SHARED_ENTRIES. */
+#define STORED_KEY_SHARED_OFFSET "shared.entries.offset"
 /* Brokers hand out no producer id below this number. */
 #define STORED_KEY_MIN_PRODUCER_ID "min.producer.id"
 /* Exists from `format --keep-partitions` until the first `topic undelete --strays` has ended. No
@@ -71,7 +75,9 @@ enum stored_key_kind {
     STORED_BY_PART,      /* "TOPIC_ID/3" */
     STORED_BY_GOAL,      /* "fill:4", or "rack:-1" for a goal of the whole cluster */
     STORED_BY_NODE_SLOT, /* "4 0": a node id and an index */
-    STORED_BY_RULE       /* "PREFIX NAME" */
+    STORED_BY_RULE,      /* "PREFIX NAME" */
+    STORED_BY_ENTRY,     /* "ID" of a shared entry */
+    STORED_BY_ENTRY_PART /* "ID/3" */
 };
 
 struct stored_table_def {
@@ -89,11 +95,12 @@ extern const struct stored_table_def stored_table_defs[STORED_TABLE_COUNT];
 enum { STORED_MOVE_REPLICAS_MAX = 32, STORED_PARTS_MAX = 2048 };
 
 struct stored_key {
-    char text[UUID_TEXT_BYTES + 12];
+    char text[56];
 };
 struct stored_key stored_key_of_broker(int32_t broker_id);
 struct stored_key stored_key_of_partition(const struct uuid *topic_id, int32_t partition);
 struct stored_key stored_key_of_part(const struct uuid *topic_id, int32_t index);
+struct stored_key stored_key_of_entry_part(const char *id, int32_t index);
 struct stored_key stored_key_of_goal(int trigger, int32_t broker_id);
 struct stored_key stored_key_of_node_slot(int32_t node_id, int32_t index);
 

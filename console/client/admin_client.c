@@ -25,6 +25,7 @@ enum { MAX_ROUTES = 16 };
 enum destination {
     TO_CONTROLLER,
     TO_SHARE_COORDINATOR,
+    TO_SHARED_ENTRIES, /* A renewal and the change that it concerns must not delay each other. */
     TO_FIRST_VOTER,
     DESTINATIONS = TO_FIRST_VOTER + MAX_ROUTES
 };
@@ -456,6 +457,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_LINKS,
         WIRE_LIST_BLOCKED_PRINCIPALS,
         WIRE_LIST_DELETED_TOPICS,
+        WIRE_LIST_SHARED_ENTRIES,
         WIRE_DESCRIBE_HISTORY,
         WIRE_DESCRIBE_SET_ASIDE,
         WIRE_READ_SET_ASIDE,
@@ -480,6 +482,9 @@ static struct cluster **forwarding_slot(struct admin_client *a, int16_t api_key)
     if (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM ||
         api_key == WIRE_DESCRIBE_SELF_HEALING || api_key == WIRE_DESCRIBE_POLICIES) {
         return &a->forwarded[TO_CONTROLLER];
+    }
+    if (api_key == WIRE_ALTER_SHARED_ENTRY) {
+        return &a->forwarded[TO_SHARED_ENTRIES];
     }
     return api_key == WIRE_DESCRIBE_SHARE_GROUP_OFFSETS ? &a->forwarded[TO_SHARE_COORDINATOR]
                                                         : NULL;

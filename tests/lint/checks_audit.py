@@ -58,6 +58,12 @@ LISTED_LINES = {
         'set the SCRAM-SHA': 'set_credential',
         'deleted the SCRAM-SHA': 'delete_credential',
     },
+    ('broker/controller/shared/alter_entry.c', '%s the shared'): {
+        'stored the shared note': 'store_shared_entry',
+        'updated the shared change': 'update_shared_entry',
+        'took over the shared change': 'take_over_shared_entry',
+        'deleted the shared mute': 'delete_shared_entry',
+    },
     ('broker/controller/task.c', 'fmt'): {},
     ('broker/coordinator/group/group_admin.c', 'deleted %sgroup'): {
         'deleted group g': 'delete_group',

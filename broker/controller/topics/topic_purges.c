@@ -10,6 +10,7 @@
  * Known limit: a removed broker that returns erases its replicas only for the last 4,096 purges. */
 #include "broker/controller/topics/topic_purges.h"
 
+#include "broker/controller/shared/entry_upkeep.h"
 #include "broker/controller/topics/restore_points.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/release_level.h"
@@ -240,6 +241,17 @@ static enum kafka_error plan_purge(const struct image *image, const struct api_c
     return KAFKA_NONE;
 }
 
+/* A topic that has taken the name keeps the entries from after the deletion, if its time is known. */
+static void purge_shared_entries(struct controller *controller, const struct uuid *id,
+                                 const char *name, struct record_list *records)
+{
+    LOCAL_ARENA(arena);
+    struct held_topic held;
+    bool has_successor = image_topic_by_name(controller->image, name) != NULL &&
+                         held_topic_get(controller->image, id, &arena, &held);
+    entry_upkeep_purge(controller, name, has_successor ? held.deleted_ms : INT64_MAX, records);
+}
+
 void topic_purges_begin(struct controller *controller, struct api_call *call,
                         struct record_list *records)
 {
@@ -261,6 +273,7 @@ void topic_purges_begin(struct controller *controller, struct api_call *call,
                 (size_t)purge.name.size);
     controller_audit(controller, call, "purged deleted topic %.*s with id %s", (int)purge.name.size,
                      purge.name.data, UUID_TEXT(&id));
+    purge_shared_entries(controller, &id, wire_str_dup(call->arena, purge.name), records);
     put_purge(controller, call, &id, &purge, records);
 }
 

@@ -50,6 +50,33 @@ data stored_planned_outage versions 0 flexible 0- key 20045
   keeps_evacuation bool 0-
   next_node_ids []int32 0-
 
+# A change, a mute or a note. See list_shared_entries.msg and broker/metadata/shared_entries.h.
+data stored_shared_entry versions 0 flexible 0- key 20050
+  size_bytes int32 0-  # What this row and its parts count against SHARED_STORE_MAX_BYTES.
+  kind int8 0-
+  version int64 0-  # The metadata offset of its last write.
+  lease int8 0-
+  run_id int64 0-  # Of the last write.
+  sequence int32 0-
+  author writer 0-
+    principal string 0-
+    host string 0-
+    login string 0-
+    time_ms int64 0-
+  editor writer 0-
+  expires_ms int64 0-
+  summary string 0-
+  object_count int32 0-
+  object_part_count int32 0-  # The first parts have the objects, and the others the body.
+  part_count int32 0-
+
+data stored_shared_part versions 0 flexible 0- key 20051
+  objects []object 0-
+    resource_type int8 0-
+    name string 0-
+    operations int32 0-
+  body bytes 0-
+
 data stored_block versions 0 flexible 0- key 20012
   blocked_ms int64 0-
   blocked_by string 0-

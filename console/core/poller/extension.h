@@ -107,7 +107,7 @@ struct poll {
     struct trends *trends;
     poll_annotate_fn *annotate; /* May be NULL. */
     void *annotate_ctx;
-    struct muted_groups *muted;
+    struct local_mutes *muted;
     struct offset_sampling sampling;
     struct rotation group_rotation;
     struct statistics_poll statistics;

@@ -13,7 +13,7 @@
 #include "console/client/admin_client.h"
 #include "console/core/model/derive.h"
 #include "console/core/model/rate_and_lag_trends.h"
-#include "console/core/poller/muted_groups.h"
+#include "console/core/poller/local_mutes.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/freshness.h"
@@ -298,7 +298,7 @@ static void publish(struct poll *p)
     done->awaits_links = poll_wants_links(p) && done->parts[MODEL_LINKS].read_ms == 0;
     done->timeline = timeline_ref(history_poll_merge(&p->history, done));
     services_apply(p->services, done, false);
-    muted_groups_apply(p->muted, done);
+    local_mutes_apply(p->muted, done);
     if (p->annotate != NULL) {
         p->annotate(p->annotate_ctx, done);
     }
@@ -749,7 +749,7 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
     p->forwarder = ANY_BROKER;
     p->draft = model_new();
     p->trends = trends_new();
-    p->muted = muted_groups_new();
+    p->muted = local_mutes_new();
     list_init(&p->calls);
     list_init(&p->probes);
     uv_loop_configure(loop, UV_METRICS_IDLE_TIME);
@@ -793,7 +793,7 @@ void poll_free(struct poll *p)
     mem_free(p->late);
     model_unref(p->draft);
     trends_free(p->trends);
-    muted_groups_free(p->muted);
+    local_mutes_free(p->muted);
     uv_close((uv_handle_t *)&p->round_timer, on_closed);
     uv_close((uv_handle_t *)&p->stage_timer, on_closed);
     uv_close((uv_handle_t *)&p->probe_timer, on_closed);

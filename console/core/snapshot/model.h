@@ -70,6 +70,7 @@ enum model_part_id {
     MODEL_POLICIES = 16,
     MODEL_SET_ASIDE = 18, /* The list of set-aside items. */
     MODEL_LINKS,          /* All links between the nodes, including those that work. */
+    MODEL_SHARED = 23,    /* The changes, mutes and notes that consoles have stored. */
     MODEL_PART_COUNT = 24 /* Including the numbers that are still free. */
 };
 
@@ -385,6 +386,7 @@ struct model_topic {
      * sets this, and model_change_topic() clears it. */
     bool is_idle;
     int idle_not_preferred; /* If so, the partitions that their preferred replica does not lead. */
+    bool muted ROW(30);     /* An operator has silenced the reports about its traffic. */
     struct model_partition *partitions ROW(8);
     int partition_count;
     FACTS_ROOM(48);
@@ -735,7 +737,8 @@ struct model {
     int topic_count;
     struct model_group *groups ROW(5);
     int group_count;
-    const char *mute_error; /* Why the list of muted groups is unreadable, or NULL. */
+    const char *mute_error; /* Why the local list of mutes is unreadable, or NULL. */
+    struct shared_entries *shared ROW(60); /* May be NULL; see shared_entries.h. */
     /* This user's newest interrupted change and what to do about it, or NULL. */
     const char *interrupted;
     const char *interrupted_advice;

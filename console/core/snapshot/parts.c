@@ -48,6 +48,7 @@ static const struct part_info core_parts[] = {
     {MODEL_SET_ASIDE, .required_acls = "DescribeSetAside (DESCRIBE on the cluster and on topics)",
      .is_checked = true},
     {MODEL_LINKS, .required_acls = "DescribeLinks (DESCRIBE on the cluster)", .is_checked = true},
+    {MODEL_SHARED, .required_acls = "ListSharedEntries (DESCRIBE on the objects of an entry)"},
     {},
 };
 

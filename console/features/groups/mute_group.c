@@ -5,7 +5,7 @@
 #include "console/core/app/interactive/screen_tasks.h"
 #include "console/core/app/output/poll_once.h"
 #include "console/core/change_journal/change_journal.h"
-#include "console/core/poller/muted_groups.h"
+#include "console/core/poller/local_mutes.h"
 #include "console/features/groups/screens.h"
 
 enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
@@ -20,7 +20,7 @@ static enum err save(const struct model *m, const char *group, bool muted, bool 
         .cluster_id = m->cluster_id};
     struct change_journal *journal = change_journal_begin_direct(&change, why);
     enum err e =
-        journal == NULL ? ERR_IO : muted_groups_set(m->cluster_id, group, muted, changed, why);
+        journal == NULL ? ERR_IO : local_mutes_set(m->cluster_id, ACL_GROUP, group, muted, changed, why);
     change_journal_end_direct(journal,
                               !*changed       ? ACTION_NOT_SENT
                               : e == ERR_NONE ? ACTION_DONE

@@ -7,7 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "common/wire/wire.h"
+#include "common/wire/shared_entries.h"
 
 enum { MAX_BROKERS = 64, MAX_TOPICS = 100000, MAX_PARTITIONS = 10000, MAX_GROUPS = 100000 };
 
@@ -284,6 +284,8 @@ enum err mock_cluster_read(struct mock_cluster *c, const char *path, struct err_
         return ERR_INVALID;
     }
     c->cluster_id = get_string(&r, root, "cluster_id", "mock");
+    c->has_entries = get_bool(root, "shared_entries");
+    c->lease_ms = get_int(&r, root, "cluster", 0, "lease_ms", SHARED_LEASE_MS, INT32_MAX);
     read_brokers(&r, root);
     void (*const parts[])(struct parser *, const json_t *) = {read_lagging, read_topics,
                                                               read_groups, read_faults};

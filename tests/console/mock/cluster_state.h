@@ -77,6 +77,10 @@ struct mock_cluster {
     int group_count;
     struct mock_fault *faults;
     int fault_count;
+    bool has_entries;
+    struct mock_entry *entries; /* The last written first. */
+    int64_t entries_version;
+    int64_t lease_ms;
     int64_t began_ms;
     int64_t now_ms; /* The current time, updated before each request is handled. */
 };

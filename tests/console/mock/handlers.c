@@ -21,7 +21,7 @@ static bool is_absent(const struct mock_call *call, int16_t api_key)
             return true;
         }
     }
-    return false;
+    return api_key >= WIRE_FIRST_PRIVATE_KEY && !call->c->has_entries;
 }
 
 static const void *api_versions(struct mock_call *call)
@@ -336,6 +336,8 @@ static const struct {
     {WIRE_ALTER_PARTITION_REASSIGNMENTS, mock_alter_reassignments},
     {WIRE_OFFSET_COMMIT, mock_offset_commit},
     {WIRE_FETCH, mock_fetch},
+    {WIRE_ALTER_SHARED_ENTRY, mock_alter_shared_entry},
+    {WIRE_LIST_SHARED_ENTRIES, mock_list_shared_entries},
 };
 
 bool mock_serves(int16_t api_key)

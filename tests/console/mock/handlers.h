@@ -33,6 +33,8 @@ const void *mock_elect_leaders(struct mock_call *call);
 const void *mock_alter_reassignments(struct mock_call *call);
 const void *mock_offset_commit(struct mock_call *call);
 const void *mock_fetch(struct mock_call *call);
+const void *mock_alter_shared_entry(struct mock_call *call);
+const void *mock_list_shared_entries(struct mock_call *call);
 
 /* Returns the timestamp of the record at `offset`. */
 int64_t mock_time_of(const struct mock_cluster *c, const struct mock_topic *t, int64_t offset);

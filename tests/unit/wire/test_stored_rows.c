@@ -47,6 +47,17 @@ static const struct sample {
     {STORED_PLANNED_OUTAGES, "-1009", "4", "@v0:0000019b76daa8000272046140620001020000000500",
      "{'sinceMs':1767225600000,'runId':'r','owner':'a@b','isRetirement':false,"
      "'keepsEvacuation':true,'nextNodeIds':[5]}"},
+    {STORED_SHARED_ENTRIES, "-1100", "20260101-000000-01",
+     "@v0:0000040002000000000000032c00000000000000000700000001"
+     "07557365723a610268026c000000000000000500"
+     "07557365723a620269026d000000000000000600"
+     "000000000000000903686900000001000000010000000100",
+     "{'sizeBytes':1024,'kind':2,'version':812,'lease':0,'runId':7,'sequence':1,'author':{"
+     "'principal':'User:a','host':'h','login':'l','timeMs':5},'editor':{'principal':'User:b',"
+     "'host':'i','login':'m','timeMs':6},'expiresMs':9,'summary':'hi','objectCount':1,"
+     "'objectPartCount':1,'partCount':1}"},
+    {STORED_SHARED_PARTS, "-1101", "20260101-000000-01/0", "@v0:0202026f000000800003010200",
+     "{'objects':[{'resourceType':2,'name':'o','operations':128}],'body':2}"},
     {STORED_POLICIES, "-1030", "team-a. partitions", "@v0:06312e2e323400", "{'text':'1..24'}"},
     {STORED_BLOCKED_PRINCIPALS, "-1040", "User:eve",
      "@v0:0000019b76daa8000c557365723a434e3d61206200",

@@ -16,6 +16,7 @@
  *   100 and 500. A sample of keys reads 2,000 records or 16 MiB.
  * - DescribeLinks: 4,096 links of a node. A poll asks the voters and 32 brokers.
  * - DescribeSelfHealing: 1,024 entries of each list. DescribeBackup: 512 MiB for all pages.
+ * - ListSharedEntries: 8,192 entries, each with 8 objects and a text of 4 KiB.
  * - DescribeSetAside: 10 pages or 100,000 items of a broker.
  * - DescribeHistory: 100 pages of a node. The newest 2,000 events of each class are kept, or
  *   20,000 for a shell command.

@@ -5,6 +5,7 @@
 #include "console/core/snapshot/links.h"
 #include "console/core/snapshot/planned_outages.h"
 #include "console/core/snapshot/security.h"
+#include "console/core/snapshot/shared_entries.h"
 #include "console/core/snapshot/timeline.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)

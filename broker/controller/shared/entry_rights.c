@@ -1,0 +1,99 @@
+#include "broker/controller/shared/entry_rights.h"
+
+#include "common/acl/acl.h"
+
+static enum kafka_error authorize(const struct api_call *call, enum acl_operation operation,
+                                  const struct stored_shared_part_object *object, bool is_required)
+{
+    if (call->authorize == nullptr) {
+        return KAFKA_NONE;
+    }
+    struct wire_str name = object->resource_type == ACL_CLUSTER ? ACL_CLUSTER_NAME : object->name;
+    return call->authorize(call->client, (int)operation, object->resource_type, &name, is_required);
+}
+
+static bool is_allowed(const struct api_call *call, enum acl_operation operation,
+                       const struct stored_shared_part_object *object)
+{
+    return authorize(call, operation, object, false) == KAFKA_NONE;
+}
+
+static const struct stored_shared_part_object cluster = {.resource_type = ACL_CLUSTER};
+
+static enum kafka_error check_change(const struct api_call *call,
+                                     const struct stored_shared_part_object *object,
+                                     struct err_text *why)
+{
+    for (enum acl_operation operation = ACL_READ; operation < ACL_OPERATIONS; operation++) {
+        if ((object->operations & 1 << operation) == 0) {
+            continue;
+        }
+        bool is_waived = object->resource_type == ACL_TOPIC &&
+                         (operation == ACL_CREATE || operation == ACL_DELETE) &&
+                         is_allowed(call, operation, &cluster);
+        enum kafka_error error = is_waived ? KAFKA_NONE : authorize(call, operation, object, true);
+        if (error != KAFKA_NONE) {
+            return ERR_FAIL(why, error, "the change needs %s on a resource of type %s",
+                            acl_operation_name((int)operation),
+                            acl_resource_type_name(object->resource_type));
+        }
+    }
+    return KAFKA_NONE;
+}
+
+/* The rule is that of enum shared_kind. */
+static enum kafka_error check_remark(const struct api_call *call,
+                                     const struct stored_shared_part_object *object,
+                                     struct err_text *why)
+{
+    bool is_topic = object->resource_type == ACL_TOPIC;
+    bool is_group = object->resource_type == ACL_GROUP;
+    if ((is_allowed(call, ACL_ALTER, &cluster) && is_allowed(call, ACL_DESCRIBE, object)) ||
+        (is_topic && is_allowed(call, ACL_WRITE, object))) {
+        return KAFKA_NONE;
+    }
+    enum kafka_error error = authorize(call, is_group ? ACL_READ : ACL_ALTER, object, true);
+    return error == KAFKA_NONE
+               ? KAFKA_NONE
+               : ERR_FAIL(why, error, "a shared mute or note needs %sAlter on the cluster",
+                          is_topic   ? "Write or Alter on the topic, or "
+                          : is_group ? "Read on the group, or "
+                                     : "");
+}
+
+enum kafka_error entry_rights_check(const struct api_call *call, int kind,
+                                    const struct stored_shared_part *content, struct err_text *why)
+{
+    FOR_EACH_ITEM(object, content->objects) {
+        enum kafka_error error = kind == SHARED_CHANGE ? check_change(call, object, why)
+                                                       : check_remark(call, object, why);
+        RETURN_IF_ERROR(error);
+    }
+    return KAFKA_NONE;
+}
+
+static enum kafka_error check_unreadable(const struct api_call *call, struct err_text *why)
+{
+    enum kafka_error error = authorize(call, ACL_ALTER, &cluster, true);
+    return error == KAFKA_NONE
+               ? KAFKA_NONE
+               : ERR_FAIL(why, error, "an unreadable entry needs Alter on the cluster");
+}
+
+enum kafka_error entry_rights_check_stored(const struct api_call *call, const struct image *image,
+                                           const char *id, const struct stored_shared_entry *entry,
+                                           struct err_text *why)
+{
+    if (entry == nullptr) {
+        return check_unreadable(call, why);
+    }
+    for (int32_t i = 0; i < entry->object_part_count; i++) {
+        LOCAL_ARENA(arena);
+        struct stored_shared_part part;
+        enum kafka_error error = shared_rows_read_part(image, id, i, &arena, &part)
+                                     ? entry_rights_check(call, entry->kind, &part, why)
+                                     : check_unreadable(call, why);
+        RETURN_IF_ERROR(error);
+    }
+    return KAFKA_NONE;
+}
