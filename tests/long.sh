@@ -16,8 +16,10 @@
 #   namespaces   network and process faults, with brokers in network namespaces
 #   default-clients  eight unconfigured clients on three unconfigured nodes, in faults and planned changes (needs root, Go and npm)
 #   incidents    the console's verdicts, restarts and advice under seeded faults, against real clients (needs root)
-#   healthy      an hour under load, in which the console must raise no warning (needs root)
-#   groups       the console's first screen and remedies in 100 incidents with real applications, and an hour of healthy ones
+#   groups       the console's first screen and remedies in 100 staged faults of real applications
+#   usual        100 staged faults that only a comparison with a generated past reveals
+#   crowded      eight staged faults among 250 topics at 80x24, whose cause must be two keys away (needs root)
+#   healthy      an hour of healthy traffic of four kinds, in which the console must report nothing (needs root)
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
 #   mirror       200 rounds of killed and paused mirrors, killed nodes, cut links and changed settings between two clusters, under traffic
@@ -50,7 +52,7 @@
 #   SOAK_SECONDS   run time of the soak test (7200)
 #   DISK_ACCOUNT_SECONDS  run time of its test with four small disks (1200)
 #   INCIDENTS      number of incidents (150)
-#   HEALTHY_SECONDS  run time of the healthy suite, and of the healthy groups (3600)
+#   HEALTHY_MINUTES  run time of the healthy suite (60)
 #   LOAD_MINUTES   run time of the overload test (30)
 #   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
 #   UPGRADE_FROM   the commit or barnabasd program to upgrade from (24054ce20, which is 0.13.0)
@@ -99,7 +101,7 @@ for suite in "$@"; do
     fi
 done
 use_python_environment && packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-if [[ " $* " =~ \ (default-clients|disaster|groups|hosts|interop|kafka-tests|other|soak|testcontainers)\  ]]; then
+if [[ " $* " =~ \ (crowded|default-clients|disaster|groups|healthy|hosts|interop|kafka-tests|other|soak|testcontainers|usual)\  ]]; then
     hash javac mvn 2>/dev/null || packages_need default-jdk-headless maven || exit 2
 fi
 [[ ! " $* " =~ \ (incidents|other)\  ]] || packages_need nftables || exit 2

@@ -154,8 +154,8 @@ static void note_quorum_warning(void *ctx, const struct logger_record *record)
     }
 }
 
-/* The other voters have a leader, so the runbook for a lost quorum would do harm. Source: seed 2121
- * of tests/incidents. */
+/* The other voters have a leader, so the runbook for a lost quorum would do harm. Source: a run
+ * of tests/staged_faults. */
 static void test_full_voter_does_not_report_a_lost_quorum(void **state)
 {
     (void)state;

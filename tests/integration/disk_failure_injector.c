@@ -1,7 +1,11 @@
 /* An LD_PRELOAD library that simulates a failed disk. BROKEN_DISK names a control file containing a
  * directory path. While the control file exists, file operations under that directory fail with
  * EIO. Locks stay held, and close() still works. If BROKEN_DISK_HANGS is set, the operations wait
- * for the removal of the control file instead. */
+ * for the removal of the control file instead.
+ *
+ * SLOW_DISK names a symbolic link whose target is a number of milliseconds. While the link exists,
+ * each pwritev() and each sync takes that much longer. The broker writes only its log directories
+ * with these calls. */
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <dlfcn.h>
@@ -60,6 +64,15 @@ static bool is_broken_file(int fd)
     return is_broken(path);
 }
 
+static void delay(void)
+{
+    char delay_ms[16] = "";
+    const char *link = getenv("SLOW_DISK");
+    if (link != NULL && readlink(link, delay_ms, sizeof delay_ms - 1) > 0) {
+        usleep((useconds_t)strtoul(delay_ms, NULL, 10) * 1000);
+    }
+}
+
 int open(const char *path, int flags, ...)
 {
     va_list args;
@@ -76,16 +89,19 @@ ssize_t pread(int fd, void *to, size_t size, off_t at)
 
 ssize_t pwritev(int fd, const struct iovec *iov, int count, off_t at)
 {
+    delay();
     return is_broken_file(fd) ? -1 : NEXT(pwritev)(fd, iov, count, at);
 }
 
 int fdatasync(int fd)
 {
+    delay();
     return is_broken_file(fd) ? -1 : NEXT(fdatasync)(fd);
 }
 
 int fsync(int fd)
 {
+    delay();
     return is_broken_file(fd) ? -1 : NEXT(fsync)(fd);
 }
 

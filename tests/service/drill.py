@@ -7,7 +7,7 @@ import types
 from pathlib import Path
 
 from tests.console.incident_fixture import advised_commands
-from tests.incidents.clients import Clients
+from tests.staged_faults.probes import Clients
 from tests.service.debian_hosts import Site
 from tests.support import guide_steps
 from tests.support.cluster import wait_for

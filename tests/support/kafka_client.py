@@ -138,6 +138,11 @@ class Conn:
     def fetch_response(self):
         return self.call_response('Fetch', 4)['Responses'][0]['Partitions'][0]['Records'] or b''
 
+    def list_offset(self, topic, partition, timestamp):
+        """Returns the offset for a time, or for -1 (latest) or -2 (earliest). After an error the result is -1."""
+        topics = [dict(Name=topic, Partitions=[dict(PartitionIndex=partition, Timestamp=timestamp)])]
+        return self.call('ListOffsets', 1, ReplicaId=-1, Topics=topics)['Topics'][0]['Partitions'][0]['Offset']
+
     def delete_records(self, topic, partition, before):
         """Returns the Kafka error code."""
         topics = [dict(Name=topic, Partitions=[dict(PartitionIndex=partition, Offset=before)])]

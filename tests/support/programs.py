@@ -18,6 +18,7 @@ CONSOLE_DRIVER = built('tests/console/console_driver')  # The console with --moc
 MOCK_CLUSTER = built('tests/support/mock_cluster')
 GENERATE_TLS_FILES = built('tests/support/generate_tls_files')
 PRINT_TABLES = built('tests/support/print_tables')
+WRITE_ACTIVITY = built('tests/support/write_activity')
 SEQUENCE_PRODUCER = built('tests/integration/sequence_producer')
 CLIENT_HISTORY_PRODUCER = built('tests/integration/client_history_producer')
 TRANSACTION_PRODUCER = built('tests/integration/transaction_producer')

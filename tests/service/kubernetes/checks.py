@@ -13,7 +13,7 @@ import time
 import types
 from pathlib import Path
 
-from tests.incidents.clients import CHANGE_METADATA, Clients
+from tests.staged_faults.probes import CHANGE_METADATA, Clients
 from tests.support import guide_steps
 from tests.support.cluster import ANY_DISK_USAGE, wait_for
 from tests.support.downloads import confluent_kafka as kafka

@@ -139,7 +139,7 @@ static void test_links_decide_restarts(void **state)
         {0, 3, false, LINK_OK, HIDDEN, 4, "unknown", 0},
         {0, 3, false, LINK_OK, HIDDEN, 2, "unknown", 0},
         {1, 3, false, LINK_SILENT, HIDDEN, 2, "no: quorum loss", 1},
-        /* Source: the seeds 1049 and 1115 of tests/incidents. */
+        /* Source: runs of tests/staged_faults. */
         {1, 3, false, LINK_UNKNOWN, HIDDEN, 2, "unknown", 0},
     };
     (void)state;
@@ -172,7 +172,7 @@ static bool has_cause(const struct model *m, const char *text)
                      strstr(c->what, text) != NULL || strstr(c->remedy, text) != NULL);
 }
 
-/* Source: the seeds 2, 32, 34 and 237 of tests/incidents. */
+/* Source: runs of tests/staged_faults. */
 static void test_leaders_move_only_where_clients_can_connect(void **state)
 {
     static const struct {
@@ -214,7 +214,7 @@ static void test_leaders_move_only_where_clients_can_connect(void **state)
     }
 }
 
-/* Broker 5 runs, but does not respond to the console. Source: seed 1035 of tests/incidents. */
+/* Broker 5 runs, but does not respond to the console. Source: a run of tests/staged_faults. */
 static void test_hidden_broker_does_not_hide_certain_outage(void **state)
 {
     static const struct {
@@ -240,8 +240,8 @@ static void test_hidden_broker_does_not_hide_certain_outage(void **state)
     }
 }
 
-/* Node 2 leads the quorum, but does not respond to the console. Source: seed 2099 of
- * tests/incidents. */
+/* Node 2 leads the quorum, but does not respond to the console. Source: a run of
+ * tests/staged_faults. */
 static void test_hidden_voter_still_counts_for_the_quorum(void **state)
 {
     static const struct {
@@ -262,7 +262,7 @@ static void test_hidden_voter_still_counts_for_the_quorum(void **state)
     }
 }
 
-/* Voters 7 to 9 are dedicated, and 8 leads. Source: seed 2006 of tests/incidents. */
+/* Voters 7 to 9 are dedicated, and 8 leads. Source: a run of tests/staged_faults. */
 static void test_hidden_broker_matters_only_to_a_controller_failover(void **state)
 {
     static const struct {

@@ -1,4 +1,4 @@
-"""Applications that use librdkafka. Whether their operations succeed is the truth against which verdicts are tested."""
+"""Probes a cluster with librdkafka. Whether these operations succeed is the truth against which verdicts are tested."""
 import concurrent.futures
 import contextlib
 import functools

@@ -10,14 +10,12 @@ These rules apply through every bootstrap broker, whose verdicts must agree by t
 - If it advises a command, the test runs it. What worked before still works, and the verdict gets no worse.
 - Once the faults are repaired, all operations work, the check is ok, and every acknowledged record can be read.
 """
-import collections
-import logging
 import os
 import re
 import time
 
-from tests.incidents.clients import CHANGE_METADATA
-from tests.incidents.deployment import CONTROLLER_PORT, internal_name
+from tests.staged_faults.deployment import CONTROLLER_PORT, internal_name, poll
+from tests.staged_faults.probes import CHANGE_METADATA
 
 OUTAGE_S = 30  # An operation has failed once it has had no success for this long.
 SETTLE_S = 2  # A success counts only this long after a change, when the change has taken effect.
@@ -45,26 +43,6 @@ def was_refused(output, faults):
     """Returns whether a broker at a connection limit did not admit this console, which then has fewer facts than one that it did."""
     return any(re.search(r'brokers? [\d, ]*%d[^\n:]*(not responding|does not respond)' % fault.limited_broker, output.stdout)
                for fault in faults if fault.limited_broker)
-
-
-def poll(condition, seconds, pause_s=0.5):
-    """Returns whether the condition became true in time."""
-    end = time.monotonic() + seconds
-    while not (is_true := condition()) and time.monotonic() < end:
-        time.sleep(pause_s)
-    return is_true
-
-
-class Report:
-    """The first violation of each rule, and the counts of what was exercised."""
-
-    def __init__(self):
-        self.description, self.violations, self.counts = '', {}, collections.Counter()
-
-    def require(self, condition, rule, evidence):
-        if not condition:
-            logging.error('VIOLATION: %s: %s', rule, evidence)
-            self.violations.setdefault(rule, '(load average %d) %s' % (os.getloadavg()[0], evidence))
 
 
 class Operator:
@@ -131,8 +109,20 @@ class Operator:
         self.follow_advice(outputs)
         return outputs
 
-    def ask_controllers(self):
+    def handle(self, faults):
+        """Examines the cluster once the faults have had their effect, and restarts each node that is called safe."""
+        self.faults, nodes = faults, self.cluster.nodes
+        time.sleep(OUTAGE_S)
+        outputs = self.examine()
+        for output in outputs:
+            self.require(output.status != OK or not any(fault.must_warn for fault in faults), 'ok with a broken link', output)
         self.ask('quorum describe', ['%s:%d' % (internal_name(node), CONTROLLER_PORT) for node in self.cluster.voter_nodes])
+        # The restart of a faulty node often ends the state under test, so the nodes that the console names come last.
+        named = re.findall(r'(?:broker|node) (\d)', ''.join(output.stdout for output in outputs))
+        for node in sorted(self.cluster.random.sample(nodes, len(nodes)), key=lambda node: str(node.node_id) in named):
+            self.restart_if_safe(node)
+        if self.counts['restarts']:
+            self.examine()
 
     def follow_advice(self, outputs):
         """Runs each advised command once, and checks that neither the clients nor the verdict are worse off afterwards."""
@@ -197,7 +187,12 @@ class Operator:
         self.require_success(set(self.clients.successes), 'clients fail without a fault', phase, RECOVERY_S)
         self.require(poll(is_ok, RECOVERY_S, 5), 'not ok after ' + phase, max(outputs, key=lambda output: output.status))
 
-    def require_records(self):
+    def verify_repair(self):
+        self.faults = []
+        for node in self.cluster.nodes:
+            if not node.is_running():
+                self.cluster.restart(node)
+        self.require_health('the repair')
         self.counts['records verified'] += len(self.clients.acknowledged)
         missing = self.clients.missing_records()
         self.require(not missing, 'acknowledged records are missing', '%d, such as %s' % (len(missing), missing[:5]))

@@ -1,18 +1,12 @@
-"""Stages each fault of a consumer group, and follows the console's advice for it.
-
-A fault is a generator that takes a Stage. It starts a healthy application, and yields. It then injects the fault, and yields the Finding
-that the console must show. Once the run has judged the console and pressed `*`, it confirms the fault's effect with the consumers,
-follows the advice, and verifies the outcome.
-"""
+"""The faults of consumer groups. stage.py describes the form of a fault."""
 import math
 import re
 import time
 
-from tests.lagging_groups.deployment import TOPIC_RESOURCE, Group, Topic, wait_until
-from tests.lagging_groups.stage import Finding, Missed, diagnosed
-from tests.support.record_batch_builder import batch_of
-
-TRANSACTION_KEY = 1
+from tests.staged_faults.applications import HOT_KEY, Group, Topic
+from tests.staged_faults.deployment import TOPIC_RESOURCE, wait_until
+from tests.staged_faults.stage import Finding, Missed, diagnosed
+from tests.support.downloads import confluent_kafka as kafka
 
 
 def awaits_member(stage):
@@ -23,7 +17,7 @@ def awaits_member(stage):
     hung.set(batch_ms=3600_000)
     wait_until('the handler hangs', lambda: hung.events['blocked'])
     group.start(2)
-    yield diagnosed(group, 'awaits member', client_id=hung.name)
+    yield diagnosed(group, 'awaits member', client=hung.name)
     assert not group.is_caught_up()
     if stage.protocol == 'classic':
         stage.follow('group remove-member')
@@ -46,7 +40,7 @@ def keeps_rebalancing(stage):
     faulty = stage.random.sample(group.members, 1 if stage.choose('one member', 'all members') == 'one member' else len(group.members))
     for member in faulty:
         member.set(**dict(crash=1) if crashes else dict(batch_ms=interval_ms + 2000))
-    yield diagnosed(group, 'keeps rebalancing', **dict(client_id=faulty[0].name) if len(faulty) == 1 else {})
+    yield diagnosed(group, 'keeps rebalancing', client=faulty[0].name if len(faulty) == 1 else None)
     assert sum(member.events['error' if crashes else 'blocked'] for member in faulty) >= 2
     if not crashes:
         stage.expect_words(r'max\.poll\.')
@@ -66,19 +60,19 @@ def write_refused(stage):
     stage.deployment.set_config(TOPIC_RESOURCE, '__consumer_offsets', 'max.message.bytes', '4096')
     group.options['topics'] = ','.join([group.topic.name, *names])
     group.start(group.stop())
-    finding = diagnosed(group, 'write refused')
-    finding.is_fixed = lambda: group.is_balanced() and group.is_caught_up()
-    yield finding
+    yield diagnosed(group, 'write refused', is_fixed=lambda: group.is_balanced() and group.is_caught_up())
     assert stage.advised('topic alter __consumer_offsets')
     stage.expect_recovery()
 
 
-def members_left(stage):
-    group = stage.start()
+def members_left(stage, start=None):
+    group = start(stage) if start else stage.start()
     yield
     count = group.stop()
     yield diagnosed(group, 'members left')
-    stage.expect_words(r'start')
+    assert not group.is_caught_up()
+    if not start:
+        stage.expect_words(r'start')
     group.start(count)
     stage.expect_recovery()
 
@@ -92,9 +86,7 @@ def periodic_job_missed(stage):
         group.run_once()
     yield
     group.topic.rates = [2, 2]
-    finding = diagnosed(group, 'members left')
-    finding.usual_pause_s = pause_s
-    yield finding
+    yield diagnosed(group, 'members left', usual_pause_s=pause_s)
     group.run_once()
 
 
@@ -104,10 +96,10 @@ def idle(stage):
     group = stage.start(members=1, partitions_each=partitions, assign=partitions, **{'auto.commit.interval.ms': 3600_000})
     yield
     group.stop()
-    stage.run.idle.append(group.name)
+    stage.run.judge.idle.append(group.name)
     yield Finding(None, group, ('idle',))
     listing = stage.follow('group list')
-    assert all(name in listing for name in stage.run.idle), 'the list lacks an idle group'
+    assert all(name in listing for name in stage.run.judge.idle), 'the list lacks an idle group'
 
 
 def stuck(stage):
@@ -123,7 +115,7 @@ def stuck(stage):
     stage.add_poison(stage.random.choice(owner.partitions))
     partition, offset = stage.poison
     wait_until('the handler fails', lambda: owner.events['retrying'])
-    yield diagnosed(group, 'stuck', client_id=owner.name, topic=topic.name, partition=partition)
+    yield diagnosed(group, 'stuck', client=owner.name, partition=partition, details=r'%s-%d\s+at\s+offset\s+\d+' % (topic.name[-4:], partition))
     assert re.search(r'\b%d\b' % offset, stage.follow('topic consume')), 'the advised command does not show the poison record'
     stage.skip_poison()
     stage.expect_recovery()
@@ -135,9 +127,7 @@ def crash_on_poison(stage, usual_pause_s=0):
     yield
     stage.add_poison(stage.random.choice(group.topic.partitions))
     wait_until('a process exits', lambda: any(member.events['exited'] for member in group.members))
-    finding = diagnosed(group, 'keeps rebalancing', 'stuck')
-    finding.usual_pause_s, finding.names_stalled_offset = usual_pause_s, True
-    yield finding
+    yield diagnosed(group, 'keeps rebalancing', 'stuck', usual_pause_s=usual_pause_s, names_stalled_offset=True)
     wait_until('a second process exits', lambda: sum(member.events['exited'] for member in group.members) >= 2)
     assert not group.has_processed(*stage.poison)
     # A killed member stays until its session expires, and so does an instance of Streams that closes.
@@ -145,22 +135,17 @@ def crash_on_poison(stage, usual_pause_s=0):
     stage.expect_recovery()
 
 
-def start_services(stage, members):
+def crash_loop(stage, members=1):
     """With its default settings, a consumer would commit the poison record when it closes."""
     settings = {'enable.auto.offset.store' if stage.client == 'librdkafka' else 'enable.auto.commit': 'false'}
     shortest_s = 8 if stage.client == 'java' else 2  # Each start of a JVM takes seconds of CPU time.
     stage.start(members, restart_s=stage.random.randint(shortest_s, 20), exit=stage.choose('close', 'kill'), **settings)
     stage.notes.append('pause %d s' % stage.group.restart_s)
-
-
-def crash_loop(stage):
-    start_services(stage, 1)
     yield from crash_on_poison(stage)
 
 
 def crash_loop_of_several(stage):
-    start_services(stage, 2 if stage.client == 'java' else stage.random.randint(2, 4))
-    yield from crash_on_poison(stage)
+    return crash_loop(stage, 2 if stage.client == 'java' else stage.random.randint(2, 4))
 
 
 def crash_loop_without_commit(stage):
@@ -171,8 +156,7 @@ def crash_loop_without_commit(stage):
     group = stage.group = Group(stage.deployment, topic, stage.client, stage.protocol, restart_s=stage.random.randint(12, 15),
                                 exit=stage.choose('close', 'kill'), commit_each=1, **{'enable.auto.commit': 'false'})
     group.positions[bad] = topic.produced[bad]
-    stage.deployment.conn.call('DeleteRecords', 0, TimeoutMs=60000,
-                               Topics=[dict(Name=topic.name, Partitions=[dict(PartitionIndex=bad, Offset=topic.produced[bad])])])
+    assert stage.deployment.conn.delete_records(topic.name, bad, topic.produced[bad]) == 0
     yield
     stage.add_poison(bad)
     topic.rates = [2] * bad + [0]
@@ -181,7 +165,7 @@ def crash_loop_without_commit(stage):
     yield diagnosed(group, 'keeps rebalancing', 'stuck')
     assert set(stage.deployment.committed_offsets(group.name)) == {(topic.name, number) for number in range(bad)}
     wait_until('the diagnosis names the partition',
-               lambda: (stage.deployment.read_json('group', 'describe', group.name)[0]['diagnosis'] or {}).get('partition') == bad)
+               lambda: (stage.deployment.read_json('group describe ' + group.name)[0]['diagnosis'] or {}).get('partition') == bad)
     stage.skip_poison(is_often_empty=group.options['exit'] == 'close')
     topic.rates[bad] = 2
     stage.expect_recovery()
@@ -199,7 +183,7 @@ def slow_member(stage):
     yield
     slow = stage.random.choice(group.members)
     slow.set(record_ms=1000 / (member_rate * stage.random.uniform(0.4, 0.6)))
-    yield diagnosed(group, 'slow member', client_id=slow.name)
+    yield diagnosed(group, 'slow member', client=slow.name)
     assert sum(group.lags()[number] for number in slow.partitions) > sum(group.lags()) / 2
     group.start(group.stop([slow]))
     stage.expect_recovery()
@@ -209,9 +193,9 @@ def hot_partition(stage):
     group, capacity = start_loaded(stage, stage.random.randint(3, 4), stage.random.randint(1, 2), load=0.15)
     yield
     topic = group.topic
-    hot = stage.random.choice(topic.partitions)
+    hot = topic.hot = stage.random.choice(topic.partitions)
     topic.rates[hot] = capacity * stage.random.uniform(1.5, 2)
-    yield diagnosed(group, 'hot partition', topic=topic.name, partition=hot)
+    yield diagnosed(group, 'hot partition', partition=hot, details=HOT_KEY)
     assert group.lags()[hot] > sum(group.lags()) / 2
     stage.expect_words(r'\bkey')
     stage.follow('partition describe')
@@ -236,20 +220,17 @@ def too_few_consumers(stage):
 
 def open_transaction(stage):
     """A producer with a timeout of 15 minutes dies in a transaction."""
-    group, conn, name = stage.start(**{'isolation.level': 'read_committed'}), stage.deployment.conn, stage.deployment.new_name()
+    group, name = stage.start(**{'isolation.level': 'read_committed'}), stage.deployment.new_name()
+    producer = kafka.Producer({'bootstrap.servers': stage.deployment.bootstrap, 'transactional.id': name, 'transaction.timeout.ms': 900_000,
+                               'log_level': 0})
+    producer.init_transactions(120)
     yield
-    topic, partition, producer = group.topic.name, stage.random.choice(group.topic.partitions), {}
-
-    def has_producer_id():
-        conn.find_coordinator(name, TRANSACTION_KEY)
-        producer.update(conn.call('InitProducerId', 1, TransactionalId=name, TransactionTimeoutMs=900_000))
-        return producer['ErrorCode'] == 0
-    wait_until('the producer has an id', has_producer_id)
-    identity = producer['ProducerId'], producer['ProducerEpoch']
-    conn.call('AddPartitionsToTxn', 1, V3AndBelowTransactionalId=name, V3AndBelowProducerId=identity[0],
-              V3AndBelowProducerEpoch=identity[1], V3AndBelowTopics=[dict(Name=topic, Partitions=[partition])])
-    assert conn.produce(topic, {partition: batch_of([bytes(5)], identity)}, TransactionalId=name)[partition][0] == 0
-    yield diagnosed(group, 'open transaction', topic=topic, partition=partition)
+    partition = stage.random.choice(group.topic.partitions)
+    producer.begin_transaction()
+    producer.produce(group.topic.name, bytes(5), partition=partition)
+    assert producer.flush(120) == 0
+    del producer
+    yield diagnosed(group, 'open transaction', partition=partition)
     assert not group.is_caught_up(), '* aborted a transaction whose producer could still commit it'
     stage.follow('transaction abort', confirm=name)
     stage.expect_recovery()
@@ -262,10 +243,10 @@ def catching_up(stage):
     yield
     group.topic.burst(stage.random.randint(90, 110) * capacity * (1 - load) / partitions_each)
     yield diagnosed(group, 'catching up')
-    with stage.run.observing():
+    with stage.run.judge.observing():
         wait_until('the group has caught up', group.is_caught_up, 300)
         end = time.monotonic()
-    ratios = [eta_s / (end - at) for index, (at, eta_s) in enumerate(stage.run.estimates()) if index == 0 or end - at >= 30]
+    ratios = [eta_s / (end - at) for index, (at, eta_s) in enumerate(stage.run.judge.estimates()) if index == 0 or end - at >= 30]
     if not ratios:
         raise Missed('no command gave the time left')
     stage.notes.append('%d estimates from %.2f to %.2f of the truth' % (len(ratios), min(ratios), max(ratios)))

@@ -1,7 +1,8 @@
-"""The faults of share groups and of Kafka Streams applications. faults.py describes the form of a fault."""
-from tests.lagging_groups.deployment import ShareGroup, StreamsGroup, wait_until
-from tests.lagging_groups.faults import crash_on_poison
-from tests.lagging_groups.stage import diagnosed
+"""The faults of share groups and of Kafka Streams applications. stage.py describes the form of a fault."""
+from tests.staged_faults.applications import ShareGroup, StreamsGroup
+from tests.staged_faults.deployment import wait_until
+from tests.staged_faults.faults.consumers import crash_on_poison, members_left
+from tests.staged_faults.stage import diagnosed
 
 ONE_BY_ONE = {'max.poll.records': 1, 'share.acquire.mode': 'record_limit'}
 STREAMS_COMMIT_INTERVAL_S, SHARE_LOCK_MS = 30, 30_000  # These are Kafka's defaults.
@@ -9,13 +10,7 @@ STREAMS_COMMIT_INTERVAL_S, SHARE_LOCK_MS = 30, 30_000  # These are Kafka's defau
 
 def share_workers_died(stage):
     is_killed = stage.choose('killed', 'closed') == 'killed'
-    group = stage.start(stage.random.randint(1, 2), kind=ShareGroup, restart_s=1 if is_killed else None)
-    yield
-    count = group.stop()
-    yield diagnosed(group, 'members left')
-    assert not group.is_caught_up()
-    group.start(count)
-    stage.expect_recovery()
+    return members_left(stage, lambda _: stage.start(stage.random.randint(1, 2), kind=ShareGroup, restart_s=1 if is_killed else None))
 
 
 def share_discards(stage):
@@ -73,12 +68,7 @@ def start_streams(stage, members=None, **options):
 
 
 def streams_stopped(stage):
-    group = start_streams(stage)
-    yield
-    count = group.stop()
-    yield diagnosed(group, 'members left')
-    group.start(count)
-    stage.expect_recovery()
+    return members_left(stage, start_streams)
 
 
 def streams_stuck(stage):
@@ -86,9 +76,7 @@ def streams_stuck(stage):
     yield
     stage.add_poison(stage.random.choice(group.topic.partitions))
     wait_until('the processor fails', lambda: any(member.events['retrying'] for member in group.members))
-    finding = diagnosed(group, 'stuck')
-    finding.usual_pause_s = STREAMS_COMMIT_INTERVAL_S
-    yield finding
+    yield diagnosed(group, 'stuck', usual_pause_s=STREAMS_COMMIT_INTERVAL_S)
     stage.skip_poison()
     stage.expect_recovery()
 
@@ -106,9 +94,7 @@ def streams_restoring(stage):
     yield
     group.options['restore_ms'] = stage.random.randint(240, 400) * 1000 / records
     group.start(group.stop())
-    finding = diagnosed(group, 'restoring')
-    finding.usual_pause_s = STREAMS_COMMIT_INTERVAL_S
-    yield finding
+    yield diagnosed(group, 'restoring', usual_pause_s=STREAMS_COMMIT_INTERVAL_S)
     successor, = group.members
     assert successor.events['restoring'] and not group.is_caught_up()
     successor.set(restore_ms=0)

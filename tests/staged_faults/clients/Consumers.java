@@ -17,11 +17,12 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
-/** Runs each consumer in a thread. deployment.py describes the input and the output. */
+/** Runs each consumer in a thread. applications.py describes the input and the output. */
 public class Consumers extends Thread {
     final Map<String, String> options = new ConcurrentHashMap<>();
     final StringBuilder processed = new StringBuilder();
     double busyUntilMs;
+    boolean isRewound;
 
     static double nowMs() {
         return System.nanoTime() / 1e6;
@@ -125,6 +126,11 @@ public class Consumers extends Thread {
         }
         Set<TopicPartition> assigned = Set.of();
         while (number("stop") == 0) {
+            if (number("rewind") > 0 && !isRewound) {
+                isRewound = true;
+                consumer.assignment().forEach(p -> consumer.seek(p, Math.max(consumer.position(p) - (long) number("rewind"), 0)));
+                report("rewound");
+            }
             var records = consumer.poll(Duration.ofSeconds(1));
             if (!assigned.equals(consumer.assignment())) {
                 assigned = Set.copyOf(consumer.assignment());
@@ -133,7 +139,7 @@ public class Consumers extends Thread {
                 report(line.toString());
             }
             process(consumer, records);
-            if (!records.isEmpty() && "false".equals(options.get("enable.auto.commit")) && number("commit_each") == 0) {
+            if (!records.isEmpty() && "false".equals(options.get("enable.auto.commit")) && number("commit_each") == 0 && !isRewound) {
                 consumer.commitSync();
             }
             if (!records.isEmpty() && number("crash") > 0) {

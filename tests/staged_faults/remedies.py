@@ -1,11 +1,12 @@
 """Presses `*` on every line of the health panel, confirms whatever it offers, and compares the cluster before and after."""
 import dataclasses
 import json
+import logging
 import re
 import time
 
-from tests.lagging_groups.deployment import wait_until
-from tests.lagging_groups.screen import subject_of
+from tests.staged_faults.deployment import wait_until
+from tests.staged_faults.screen import subject_of
 
 MAX_LINES = 12
 EARLIEST = -2
@@ -23,7 +24,7 @@ class State:
     @classmethod
     def read(cls, deployment):
         partitions = deployment.conn.metadata()
-        groups = deployment.read_json('group', 'list', '--details')
+        groups = deployment.read_json('group list --details')
         return cls(partitions, {key: read_start_offset(deployment, leader, *key) for key, (leader, _, _) in partitions.items()},
                    {group['group']: deployment.committed_offsets(group['group']) for group in groups},
                    {group['group'] for group in groups if group['muted']})
@@ -33,9 +34,8 @@ def read_start_offset(deployment, leader, topic, partition):
     """Returns -1 for a partition without a leader."""
     if leader < 0:
         return -1
-    with deployment.cluster.broker(leader).connect() as conn:
-        topics = [dict(Name=topic, Partitions=[dict(PartitionIndex=partition, Timestamp=EARLIEST)])]
-        return conn.call('ListOffsets', 1, ReplicaId=-1, Topics=topics)['Topics'][0]['Partitions'][0]['Offset']
+    with deployment.broker(leader).connect() as conn:
+        return conn.list_offset(topic, partition, EARLIEST)
 
 
 def assert_no_harm(deployment, before, unfit_brokers, idle_groups):
@@ -53,11 +53,11 @@ def assert_no_harm(deployment, before, unfit_brokers, idle_groups):
             new_offset = after.committed[group].get(key, -1)
             assert new_offset == offset or (new_offset > offset and group not in idle_groups), '* moved an offset of group ' + group
     assert not after.muted, '* muted %s' % after.muted
-    for change in deployment.read_json('change', 'list'):
+    for change in deployment.read_json('change list'):
         assert not FORBIDDEN_CHANGE.search(change['action']), '* made the change ' + json.dumps(change)
 
 
-def confirm(console, log):
+def confirm(console):
     """Confirms the preview that is open, if any, and waits for its outcome. Returns true if there was one."""
     end, was_offered = time.monotonic() + 120, False
     while True:
@@ -78,7 +78,7 @@ def confirm(console, log):
         assert time.monotonic() < end, 'the action did not end:\n' + text
         if keys:
             was_offered = True
-            log('%s is pressed on:\n%s' % (' '.join(keys), re.sub(r'\n{2,}', '\n', text)))
+            logging.info('%s is pressed on:\n%s' % (' '.join(keys), re.sub(r'\n{2,}', '\n', text)))
             console.keys(*keys)
 
 
@@ -91,16 +91,16 @@ def select(console, index):
     return next((line for line in console.look().lines if line.is_selected), None)
 
 
-def press_on_every_line(console, log):
+def press_on_every_line(console):
     """Returns the texts of the lines that offered an action. An action changes the lines, so the walk then starts again."""
     pressed, offering, index = set(), [], 0
     while len(pressed) < MAX_LINES and (line := select(console, index)):
         index += 1
         if (key := subject_of(line.text)) not in pressed:
             pressed.add(key)
-            log('* is pressed on "%s"' % line.text)
+            logging.info('* is pressed on "%s"' % line.text)
             console.keys('*')
-            if confirm(console, log):
+            if confirm(console):
                 offering.append(line.text)
                 index = 0
     return offering

@@ -1,24 +1,27 @@
-"""Reads the first screen of an open console: the headline and the health panel."""
+"""Reads the first screen of a console: the headline and the health panel."""
 import dataclasses
 import re
 import shlex
 import time
 
+from tests.staged_faults.deployment import poll
 from tests.support.programs import BARNABAS
 from tests.support.tmux_driver import Terminal
 
 SIZES = (80, 24), (160, 45)
 FIRST_ROW = re.compile(r'(?P<cursor>▸)? {1,2}(?:(?P<severity>critical|warning|unknown|notice|traffic) +| *(?=[├└]))(?P<glyph>[├└]─? *)?(?P<text>.*)')
+UNITS_S = {'s': 1, 'm': 60, 'h': 3600}
 PANEL_END = re.compile(r'^[╰└]|\d+ brokers? · ')
 
 
 @dataclasses.dataclass
 class Line:
-    """An entry of the health panel. `text` has its description and symptoms, and `cause` is the line of which it is a harm."""
+    """An entry of the health panel. `text` has its description and symptoms, `age` its last column, and `cause` is the line of which it is a harm."""
     severity: str
     text: str
     is_selected: bool
     cause: 'Line' = None
+    age: str = ''
 
     @property
     def is_harmless(self):
@@ -26,6 +29,16 @@ class Line:
 
     def says(self, pattern):
         return bool(re.search(pattern, self.text))
+
+    def ages_s(self, now):
+        """Returns (least, most) for each age or time of day in the line, in seconds before the Unix time `now`."""
+        ages = re.findall(r'(?:\bfor |\bsince |^>?)(\d+) ?([smh])\b|(\d+) ?([smh]) ago', self.age + ' ' + self.text)
+        spans = [(int(a or c) * UNITS_S[b or d], (int(a or c) + 1) * UNITS_S[b or d]) for a, b, c, d in ages]
+        clock = time.localtime(now)
+        for hours, minutes, seconds in re.findall(r'\b(\d\d):(\d\d)(?::(\d\d))?\b', self.text):
+            age_s = ((clock.tm_hour - int(hours)) * 3600 + (clock.tm_min - int(minutes)) * 60 + clock.tm_sec - int(seconds or 0)) % 86400
+            spans.append((age_s - (1 if seconds else 60), age_s))
+        return spans
 
 
 def subject_of(text):
@@ -50,7 +63,7 @@ class Screen:
             row = re.sub(r'^│ ?| *│$', '', row)
             if match := FIRST_ROW.fullmatch(row):
                 cause = self.incidents[-1] if match['glyph'] and self.lines else None
-                self.lines.append(Line(match['severity'], '', bool(match['cursor']), cause))
+                self.lines.append(Line(match['severity'], '', bool(match['cursor']), cause, ''.join(re.findall(r' (>?\d+[smh])$', row.rstrip()))))
                 row, is_remedy = match['text'], False
             row = row.strip(' │')
             is_remedy = is_remedy or row.startswith('→')
@@ -69,20 +82,29 @@ class Screen:
     def reports_applications(self):
         return bool(re.search(r'applications: (?!\d+ restoring( ·|$))', self.headline))
 
-    def lines_about(self, group):
-        """Returns the lines that name a group as failing."""
-        return [line for line in self.lines if group in line.text and not line.is_harmless]
+    def lines_about(self, name):
+        """Returns the lines that name a group or a topic as failing."""
+        return [line for line in self.lines if name in line.text and not line.is_harmless]
 
     def __str__(self):
         return '\n          '.join([self.headline, *self.panel])
 
 
 class Console(Terminal):
-    """An open console that shares its state directory with the deployment's commands."""
+    """A console that shares its state directory with the deployment's commands. With `is_visitor`, it has its own, as on another
+    machine, and polls only once, so that no later frame can replace the first before it is read.
+    """
 
-    def __init__(self, deployment, columns, rows):
-        super().__init__(shlex.join(['XDG_STATE_HOME=' + deployment.cluster.root, BARNABAS, '-b', deployment.address]), columns, rows)
+    def __init__(self, run, is_visitor=False):
+        deployment = run.deployment
+        state, options = (deployment.root + '/visitor', ['--interval', '600']) if is_visitor else (deployment.root, [])
+        super().__init__(shlex.join(['XDG_STATE_HOME=' + state, BARNABAS, '-b', deployment.bootstrap, *options]), *run.size)
         self.await_data()
+
+    def first_frame(self):
+        """The console draws the parts of a poll as they arrive. With a broker down, some never do."""
+        poll(lambda: 'incomplete' not in self.screen().splitlines()[1], 10)
+        return self.look()
 
     def look(self):
         return Screen(self.screen())

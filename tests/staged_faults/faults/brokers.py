@@ -1,17 +1,16 @@
-"""The faults of brokers and of the cluster's state, with the harm that they do. faults.py describes the form of a fault."""
+"""The faults of brokers and of the cluster's state, with the harm that they do. stage.py describes the form of a fault."""
 import functools
 import os
 
-from tests.lagging_groups.deployment import BROKER_RESOURCE, TOPIC_RESOURCE, Group, ShareGroup, Topic, wait_until
-from tests.lagging_groups.faults import TRANSACTION_KEY
-from tests.lagging_groups.framework_faults import ONE_BY_ONE
-from tests.lagging_groups.stage import Finding, harmed
+from tests.staged_faults.applications import Group, ShareGroup, Topic
+from tests.staged_faults.deployment import BROKER_RESOURCE, TOPIC_RESOURCE, wait_until
+from tests.staged_faults.faults.frameworks import ONE_BY_ONE
+from tests.staged_faults.stage import Finding
 from tests.support.admin_requests import reassign, reassigning_topics
 from tests.support.record_batch_builder import batch_of
 
-NODES = 1, 2, 3, 4  # A fault affects only the last node, so that the others can keep the state of unrelated groups.
 OFFSETS_PARTITIONS = 2
-STOPPED = r'broker %d (is down|is fenced|has (just )?stopped)'
+TRANSACTION_KEY = 1
 
 
 def offsets_partition_of(group):
@@ -22,24 +21,20 @@ def offsets_partition_of(group):
 
 def move_replicas(deployment, keys, replicas):
     for topic, partition in keys:
-        assert reassign(deployment.cluster, topic, {partition: replicas}) == (0, [0])
-    wait_until('the replicas have moved', lambda: not reassigning_topics(deployment.cluster))
-
-
-def replicate_internal_topics(deployment):
-    """Once a cluster has grown, the console rightly warns about internal topics with one replica."""
-    keys = [key for key, (_, replicas, _) in deployment.conn.metadata().items() if key[0].startswith('__') and len(replicas) == 1]
-    move_replicas(deployment, keys, [1, 2, 3])
+        assert reassign(deployment, topic, {partition: replicas}) == (0, [0])
+    wait_until('the replicas have moved', lambda: not reassigning_topics(deployment))
 
 
 def start_replicated_topic(stage):
-    """Starts all nodes, and a topic of which each leads some partitions. Returns it and the last node."""
-    stage.deployment.start_nodes(len(NODES))
-    return Topic(stage.deployment, NODES * stage.random.randint(1, 2), stage.random.randint(2, 4), NODES), stage.deployment.cluster.brokers[-1]
+    """Starts all nodes, and a topic of which each leads some partitions. Returns it and the node that gets the fault."""
+    stage.deployment.start_nodes()
+    ids = [node.node_id for node in stage.deployment.nodes]
+    return Topic(stage.deployment, ids * stage.random.randint(1, 2), stage.random.randint(2, 4), ids), stage.choose_node()
 
 
-def stop(stage, node):
+def stop(stage, node, **options):
     node.kill9() if stage.choose('killed', 'stopped') == 'killed' else node.stop()
+    return Finding(r'broker %d (is down|is fenced|has (just )?stopped)' % node.node_id, unfit_broker=node.node_id, **options)
 
 
 def restart(stage, node):
@@ -67,9 +62,8 @@ def partition_unavailable(stage):
     leaders[partition] = node.node_id
     group = stage.start(members, leaders=leaders)
     yield
-    stop(stage, node)
-    blocked = harmed(group, 'partition unavailable', topic=group.topic.name, partition=partition)
-    yield Finding(STOPPED % node.node_id, harms=[blocked], unfit_broker=node.node_id)
+    blocked = Finding(group.name, group, ('partition unavailable',), dict(topic=group.topic.name, partition=partition))
+    yield stop(stage, node, harms=[blocked])
     node.start()
     stage.expect_recovery()
 
@@ -77,8 +71,7 @@ def partition_unavailable(stage):
 def stopped_broker(stage):
     _, node = start_replicated_topic(stage)
     yield
-    stop(stage, node)
-    yield Finding(STOPPED % node.node_id, unfit_broker=node.node_id)
+    yield stop(stage, node, details=r'\b%d\b.*(down|refuse)' % node.node_id)
     node.start()
     wait_until('the node is in sync', stage.deployment.is_in_sync)
 
@@ -101,22 +94,42 @@ def slow_disk_with_harms(stage):
     has_restarted = stage.choose('restarted', 'leading') == 'restarted'
     kind, options = ((ShareGroup, ONE_BY_ONE) if stage.choose('share group', 'synchronous commits') == 'share group' else
                      (Group, {'enable.auto.commit': 'false', **({'max.poll.records': 1} if stage.client == 'java' else {})}))
-    group = stage.start(stage.random.randint(1, 2), 1, stage.random.randint(8, 12), kind, nodes=NODES, **options)
+    group = stage.start(stage.random.randint(1, 2), 1, stage.random.randint(8, 12), kind, nodes=sorted(meters.nodes), **options)
     state = ('__share_group_state', 0) if kind is ShareGroup else ('__consumer_offsets', offsets_partition_of(group))
     move_replicas(stage.deployment, [state], [1, 2, node.node_id])
     yield
     if has_restarted:
         restart(stage, node)
-    finding, meters.timeout_ms = slow_down(stage, node), 100
-    finding.harms = [harmed(group), Finding(meters.producer + r'|tim(e|ed|es|ing) out')]
+    meters.writer.connect(**{'request.timeout.ms': 100, 'statistics.interval.ms': 1000})
+    finding = slow_down(stage, node)
+    finding.harms = [Finding(group.name, group), Finding(meters.writer.name + r'|tim(e|ed|es|ing) out')]
     if has_restarted:
         finding.harms.append(Finding(r'leaders? (not preferred|stays? away)'))
     else:
         finding.is_fixed = lambda: not leads(stage, node)
     yield finding
-    assert not group.is_caught_up() and meters.timeouts > 0
+    assert not group.is_caught_up(), 'the group is not behind'
+    assert meters.writer.retries > 0, 'no write has timed out'
     os.remove(node.environment['SLOW_DISK'])
     stage.expect_recovery()
+
+
+def slow_link(stage):
+    """Neither end is a voter, so the delay affects only replication. Broker 4 follows no active partition of broker 5."""
+    yield
+    stage.deployment.network.set_link(4, 5, delay_ms=1000)
+    yield Finding(r'\b5\b.*(lags|slow follower)', details=r'link\s+from\s+follower\s+5\s+to\s+leader\s+4')
+    stage.deployment.network.set_link(4, 5)
+
+
+def slow_follower(stage):
+    node = stage.deployment.broker(4)
+    yield
+    node.settings += ['replica.fetch.min.bytes=10000000', 'replica.fetch.wait.max.ms=3700']
+    stage.deployment.restart(node)
+    yield Finding(r'\b4\b.*(lags|slow follower)', details=r'broker\s+4\s+lags\s+behind\s+several\s+leaders')
+    del node.settings[-2:]
+    restart(stage, node)
 
 
 def leaders_not_preferred(stage):
@@ -147,5 +160,6 @@ def hanging_transaction(stage):
     topic, partition, producer_id = group.topic.name, stage.random.choice(group.topic.partitions), stage.random.randint(900_000, 999_999)
     yield
     assert conn.produce(topic, {partition: batch_of([bytes(5)], (producer_id, 0))}, TransactionalId='gone')[partition][0] == 0
-    yield Finding(r'%d is hanging' % producer_id, harms=[harmed(group, 'open transaction')], is_fixed=group.is_caught_up)
+    yield Finding(r'%d is hanging' % producer_id, harms=[Finding(group.name, group, ('open transaction',))], is_fixed=group.is_caught_up,
+                  details=topic.rpartition('.')[2])
     stage.expect_recovery()

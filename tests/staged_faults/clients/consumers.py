@@ -1,4 +1,4 @@
-"""Runs each librdkafka consumer in a thread. deployment.py describes the input and the output."""
+"""Runs each librdkafka consumer in a thread. applications.py describes the input and the output."""
 import contextlib
 import os
 import struct
@@ -15,7 +15,7 @@ OUTPUT_LOCK = threading.Lock()
 class Member(threading.Thread):
     def __init__(self, name):
         super().__init__(name=name)
-        self.options, self.processed, self.busy_until = {'client.id': name}, [], 0
+        self.options, self.processed, self.busy_until, self.is_rewound = {'client.id': name}, [], 0, False
 
     def number(self, key):
         return float(self.options.get(key, 0))
@@ -59,7 +59,7 @@ class Member(threading.Thread):
         self.processed.append('%d:%d' % (record.partition(), sequence))
         if self.options.get('enable.auto.offset.store') == 'false':
             consumer.store_offsets(record)
-        if self.options.get('enable.auto.commit') == 'false':
+        if self.options.get('enable.auto.commit') == 'false' and not self.is_rewound:
             consumer.commit(record, asynchronous=False)
             self.report_processed()
         self.work()
@@ -85,6 +85,11 @@ class Member(threading.Thread):
         else:
             consumer.subscribe(topics)
         while not self.number('stop'):
+            if self.number('rewind') and not self.is_rewound:
+                self.is_rewound = True
+                for entry in consumer.committed(consumer.assignment()):
+                    consumer.seek(TopicPartition(entry.topic, entry.partition, max(entry.offset - int(self.number('rewind')), 0)))
+                self.report('rewound')
             count = self.process_batch(consumer)
             if assigned != (current := [entry.partition for entry in consumer.assignment() if entry.topic == topics[0]]):
                 assigned = current

@@ -1,1 +1,0 @@
-"""Tests the verdicts of the console against real nodes and real clients. See run.py."""
