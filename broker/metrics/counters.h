@@ -35,7 +35,7 @@ enum request_phase {
 enum {
     /* A request type is one of Kafka's API keys, a private API or one of the two kinds of Fetch. */
     REQUEST_TYPE_FIRST_PRIVATE = 106,
-    REQUEST_TYPE_FETCH_CONSUMER = 138,
+    REQUEST_TYPE_FETCH_CONSUMER = REQUEST_TYPE_FIRST_PRIVATE + 64,
     REQUEST_TYPE_FETCH_FOLLOWER,
     REQUEST_TYPES,
     COUNTED_VERSIONS = 32,
