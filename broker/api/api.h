@@ -43,6 +43,7 @@ struct api_context {
     struct client_quotas *quotas;
     struct client_table *clients;
     struct access_audit *access_audit;
+    struct node_activity *activity; /* NULL on a dedicated controller. */
     struct telemetry *telemetry;
     struct metadata_cache *metadata_cache;
     uint64_t quota_tickets;    /* The latest request->quota_ticket. */

@@ -26,6 +26,7 @@
 #include "broker/api/throttling.h"
 #include "broker/config/broker_config.h"
 #include "broker/coordinator/transaction/verification.h"
+#include "broker/history/node_activity.h"
 #include "broker/log/append/frame_summary.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/base/cpu_cache.h"
@@ -156,6 +157,26 @@ static void finish(struct produce *produce)
     request_finish(request);
 }
 
+/* A retried batch does not count again, so the brokers' sum never exceeds what the log has. */
+static void record_activity(const struct produce_part *part)
+{
+    const struct request *request = part->produce->request;
+    if (part->append.error != KAFKA_NONE || part->append.is_duplicate) {
+        return;
+    }
+    struct activity_write write = {.topic_id = part->topic_id,
+                                   .records = part->record_count,
+                                   .bytes = part->in->records.size,
+                                   .owner = memory_tenant_id(request->context.account)};
+    if (client_is_listed(&request->counted_as)) {
+        const struct client_entry *client = request->counted_as.entry;
+        write.user = client->user;
+        write.host = client->host;
+        write.client_id = client->client_id;
+    }
+    node_activity_add_write(request->api->activity, &write);
+}
+
 static void count_for_client(const struct produce_part *part)
 {
     struct request *request = part->produce->request;
@@ -187,6 +208,7 @@ static void fill_result(struct produce_part *part)
     if (!is_from_former_leader(part->produce->request)) { /* That broker has counted the batch. */
         request_metrics_produced(part->produce->request, &part->topic_id, out->error_code);
         count_for_client(part);
+        record_activity(part);
         acks_one_topics_note_write(part->produce->request, &part->topic_id, part->in->index,
                                    out->error_code);
     }

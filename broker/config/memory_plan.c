@@ -48,6 +48,9 @@ static const struct planned_spec {
     [PLANNED_QUOTA_STATE] = {"quota state", AT_START, 1, 1, 256 * KIB, .max = 16 * MIB},
     /* One unit each for the class of access events, the other classes, and access_audit.c. */
     [PLANNED_HISTORY] = {"history", AT_START, 3, 3, 512 * KIB, .max = 4 * MIB},
+    /* A topic or a group takes about 2 KiB. */
+    [PLANNED_ACTIVITY] = {"past of topics and groups", ON_BROKER | AT_START, 4, 1, 256 * KIB,
+                          .max = 42 * MIB},
     [PLANNED_TOPIC_CREATIONS] = {"topics to create", ON_BROKER, 1, 1, 256 * KIB, .max = 16 * MIB},
     [PLANNED_METADATA_CACHE] = {"Metadata responses", ON_BROKER | AT_START, 1, 1, 0,
                                 .max = 32 * MIB},

@@ -52,6 +52,7 @@ struct activity_group_sample {
     int64_t owner;
     int64_t generation; /* Changes whenever the coordinator loads the group again. */
     int32_t member_count;
+    int64_t loaded_run_ms; /* For how long it has had the members that the coordinator loaded. */
     int64_t rebalance_count;
     const struct activity_position *positions; /* Those of a topic are adjacent. */
     int32_t position_count;
@@ -60,6 +61,9 @@ struct activity_group_sample {
 /* Call this for each group once in ACTIVITY_SAMPLE_MS. group_stalls.h says what a stall is. */
 void activity_store_add_sample(struct activity_store *store,
                                const struct activity_group_sample *sample, int64_t now_ms);
+/* Returns true if the group has advanced in the last day, or is stalled. */
+bool activity_store_follows_group(const struct activity_store *store, const char *group_id,
+                                  int64_t now_ms);
 
 /* Marks a period in which the store did not record, which must follow all earlier ones. */
 void activity_store_add_gap(struct activity_store *store, struct activity_coverage_gap gap);
@@ -72,6 +76,8 @@ int32_t activity_store_slot_count(const struct activity_store *store);
 /* These return -1 if the object has no record. */
 int32_t activity_store_find_topic(const struct activity_store *store, const struct uuid *topic_id);
 int32_t activity_store_find_group(const struct activity_store *store, struct wire_str group_id);
+/* Returns NULL unless the slot has the record of a topic. */
+const struct uuid *activity_store_topic_at(const struct activity_store *store, int32_t slot);
 /* Fills in the record of a slot, with the series whose bits are set, or returns false if the slot
  * is free. The result refers to `arena` and to the store, and is valid until that changes. */
 bool activity_store_describe(const struct activity_store *store, int32_t slot, int32_t series,
@@ -86,9 +92,13 @@ enum { ACTIVITY_FILE_SLOTS = 1024, ACTIVITY_FILES_MAX = 32 };
 
 /* Returns true once if a record of the file has changed since the last call. */
 bool activity_store_take_change(struct activity_store *store, int32_t file);
+/* Sets the coverage's saved_until_ms and broker_epoch. */
+void activity_store_set_saved(struct activity_store *store, int64_t until_ms, int64_t broker_epoch);
+/* Marks that records may be missing until the store's latest time. */
+void activity_store_mark_dropped(struct activity_store *store);
 /* Adds an untrusted record to a store that is being loaded, in the given file if there is room. */
 void activity_store_restore(struct activity_store *store, const struct activity_record *record,
                             int32_t file);
-/* Takes begins_ms, dropped_until_ms and the gaps, which are untrusted too. */
+/* Takes now_ms, begins_ms, dropped_until_ms and the gaps, which are untrusted too. */
 void activity_store_restore_coverage(struct activity_store *store,
                                      const struct activity_coverage *coverage);

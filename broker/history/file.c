@@ -11,8 +11,8 @@ enum { HEADER_BYTES = 12, FILE_BYTES_MAX = 32 << 20 };
 /* Below this limit, a counter from the file cannot overflow. */
 #define COUNTER_MAX (UINT64_C(1) << 60)
 
-static void put_record(struct bytes *out, int32_t magic, const struct wire_message *type,
-                       const void *value)
+void history_file_put_record(struct bytes *out, int32_t magic, const struct wire_message *type,
+                             const void *value)
 {
     LOCAL_WIRE_OUT(header);
     LOCAL_WIRE_OUT(body);
@@ -35,15 +35,15 @@ void history_file_encode(const struct event_store *store, int64_t after_sequence
     }
     for (struct list *node = written != NULL ? written->in_store.next : store->entries.next;
          node != &store->entries; node = node->next) {
-        put_record(out, MAGIC_EVENT, &wire_history_stored_event,
-                   &CONTAINER_OF(node, struct event_entry, in_store)->event);
+        history_file_put_record(out, MAGIC_EVENT, &wire_history_stored_event,
+                                &CONTAINER_OF(node, struct event_entry, in_store)->event);
     }
     struct principal_gaps gaps = store->gaps;
     struct history_stored_state with_gaps = *state;
     with_gaps.all_gaps_until_ms = gaps.all_until_ms;
     with_gaps.gaps.items = gaps.items;
     with_gaps.gaps.count = gaps.count;
-    put_record(out, MAGIC_STATE, &wire_history_stored_state, &with_gaps);
+    history_file_put_record(out, MAGIC_STATE, &wire_history_stored_state, &with_gaps);
 }
 
 static bool get_event(struct wire_in in, struct event_store *store,
@@ -81,8 +81,8 @@ static bool get_state(struct wire_in in, struct event_store *store,
     return true;
 }
 
-size_t history_file_decode(const struct bytes *content, struct event_store *store,
-                           struct history_stored_state *state)
+size_t history_file_scan(const struct bytes *content, const struct history_record_reader *reader,
+                         size_t *torn_bytes)
 {
     size_t damaged_bytes = 0;
     size_t intact_end = 0;
@@ -91,11 +91,9 @@ size_t history_file_decode(const struct bytes *content, struct event_store *stor
         int32_t magic = wire_get_i32(&in);
         size_t size = wire_get_u32(&in);
         uint32_t crc = wire_get_u32(&in);
-        bool is_intact = (magic == MAGIC_EVENT || magic == MAGIC_STATE) &&
+        bool is_intact = (magic == reader->magics[0] || magic == reader->magics[1]) &&
                          size <= wire_in_left(&in) && crc == crc32c(in.at, size);
-        if (is_intact &&
-            (magic == MAGIC_EVENT ? get_event(wire_in_of(in.at, size), store, state)
-                                  : get_state(wire_in_of(in.at, size), store, state))) {
+        if (is_intact && reader->take(reader->ctx, magic, wire_in_of(in.at, size))) {
             damaged_bytes += at - intact_end;
             at += HEADER_BYTES + size;
             intact_end = at;
@@ -103,13 +101,36 @@ size_t history_file_decode(const struct bytes *content, struct event_store *stor
             at++;
         }
     }
+    *torn_bytes = content->size - intact_end;
+    return damaged_bytes;
+}
+
+struct decoded_history {
+    struct event_store *store;
+    struct history_stored_state *state;
+};
+
+static bool take_record(void *ctx, int32_t magic, struct wire_in body)
+{
+    const struct decoded_history *to = ctx;
+    return magic == MAGIC_EVENT ? get_event(body, to->store, to->state)
+                                : get_state(body, to->store, to->state);
+}
+
+size_t history_file_decode(const struct bytes *content, struct event_store *store,
+                           struct history_stored_state *state)
+{
+    struct history_record_reader reader = {
+        {MAGIC_EVENT, MAGIC_STATE}, take_record, &(struct decoded_history){store, state}};
+    size_t torn_bytes = 0;
+    size_t damaged_bytes = history_file_scan(content, &reader, &torn_bytes);
     store->dropped_until_ms = MAX(store->dropped_until_ms, state->dropped_until_ms);
-    return intact_end > 0 ? damaged_bytes : content->size;
+    return torn_bytes < content->size ? damaged_bytes : content->size;
 }
 
 enum err history_file_read(struct history_file *file, struct env_fs *fs)
 {
-    AUTO_FREE char *path = path_join(file->dir, HISTORY_FILE);
+    AUTO_FREE char *path = path_join(file->dir, file->name);
     return env_fs_read_file(fs, path, FILE_BYTES_MAX, &file->content, &file->text);
 }
 
@@ -123,7 +144,7 @@ enum err history_file_write(struct history_file *file, struct env_fs *fs)
     if (free_bytes - (int64_t)iov.size < log_reserved_bytes(total_bytes) / 4 * 3) {
         return ERR_FAIL(text, ERR_NO_SPACE, "the disk of %s is full", file->dir);
     }
-    AUTO_FREE char *path = path_join(file->dir, HISTORY_FILE);
+    AUTO_FREE char *path = path_join(file->dir, file->name);
     LOCAL_FILE(handle);
     if (file->position == 0) {
         /* The disk may have been unmounted since the node started. */

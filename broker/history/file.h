@@ -8,6 +8,20 @@
 
 #define HISTORY_FILE ".barnabas-history"
 
+void history_file_put_record(struct bytes *out, int32_t magic, const struct wire_message *type,
+                             const void *value);
+
+struct history_record_reader {
+    int32_t magics[2];
+    bool (*take)(void *ctx, int32_t magic, struct wire_in body); /* False if it is malformed. */
+    void *ctx;
+};
+
+/* Passes on each intact record. Returns the damaged bytes before the last of them, and stores the
+ * number of those after it. */
+size_t history_file_scan(const struct bytes *content, const struct history_record_reader *reader,
+                         size_t *torn_bytes);
+
 /* Appends the events above `after_sequence`, and then the state, to `out`. */
 void history_file_encode(const struct event_store *store, int64_t after_sequence,
                          const struct history_stored_state *state, struct bytes *out);
@@ -19,6 +33,7 @@ size_t history_file_decode(const struct bytes *content, struct event_store *stor
 /* The arguments and the result of a job. */
 struct history_file {
     char *dir;
+    const char *name;
     struct bytes content;
     int64_t position; /* Where to write. 0 replaces the file atomically and durably. */
     bool must_sync;

@@ -524,6 +524,7 @@ void node_history_open(struct node_history *self, const char *dir, bool has_shut
     ASSERT(self->phase == NODE_HISTORY_IN_MEMORY);
     self->phase = NODE_HISTORY_LOADING;
     self->file.dir = mem_strdup(dir);
+    self->file.name = HISTORY_FILE;
     self->has_shutdown_file = has_shutdown_file;
     self->done = done;
     self->ctx = ctx;

@@ -191,6 +191,11 @@ int64_t memory_owner_id(const struct memory_account *account)
     return account != NULL ? MAX(account->id, 0) : 0;
 }
 
+int64_t memory_tenant_id(const struct memory_account *account)
+{
+    return account != NULL ? account->id : 0;
+}
+
 struct memory_account *memory_account_of_owner(const struct env *env, int64_t owner_id)
 {
     bool exists = env->memory != NULL && owner_id > 0;

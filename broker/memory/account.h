@@ -60,7 +60,9 @@ struct memory_account *memory_account_of(const struct env *env, const char *prin
 /* Returns the number that names a principal's account on every node and in stored records. It is 0
  * for memory_unowned() and for User:ANONYMOUS, whose addresses do not last. */
 int64_t memory_owner_id(const struct memory_account *account);
-/* Like memory_account_of(), for such a number. Returns NULL for 0. */
+/* Like memory_owner_id(), but also tells the addresses of User:ANONYMOUS apart. */
+int64_t memory_tenant_id(const struct memory_account *account);
+/* Like memory_account_of(), for a memory_owner_id(). Returns NULL for 0. */
 struct memory_account *memory_account_of_owner(const struct env *env, int64_t owner_id);
 struct memory_account *memory_account_ref(struct memory_account *account);
 void memory_account_unref(struct memory_account *account);

@@ -303,6 +303,7 @@ struct replica_append {
     int64_t base_offset;
     int64_t log_append_time_ms;
     int64_t log_start_offset;
+    bool is_duplicate; /* The log already had the batch. */
     /* Private to the replica module. */
     struct list node;
     struct replica *replica;

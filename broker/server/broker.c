@@ -7,6 +7,7 @@
 #include "broker/api/metadata_cache.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/history/metadata_events.h"
+#include "broker/history/node_activity.h"
 #include "broker/log/state/batch_cache.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
@@ -182,6 +183,7 @@ void broker_free(struct broker *broker)
     format_free(broker);
     formatted_dirs_free(broker);
     metadata_events_free(broker->metadata_events);
+    node_activity_free(broker->api.activity);
     node_history_free(broker->history);
     clock_check_free(broker);
     memory_budget_close(broker->env);

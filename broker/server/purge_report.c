@@ -10,6 +10,7 @@
  * journal, the broker reports it for every later purge, which the controller then reopens. */
 #include "broker/server/purge_report.h"
 
+#include "broker/history/node_activity.h"
 #include "broker/log/set_aside/set_aside.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/remote_data.h"
@@ -134,6 +135,22 @@ static void start_next_pass(struct broker *broker, int64_t applied_offset, const
     }
 }
 
+/* Returns false while the erasure is in progress. */
+static bool erase_activity(struct broker *broker)
+{
+    struct purge_pass *pass = &broker->purge.pass;
+    if (image_topic_by_id(broker->image, &pass->topic_id) != NULL) {
+        return true;
+    }
+    enum activity_erasure erasure =
+        node_activity_erase_topic(broker->api.activity, &pass->topic_id);
+    if (erasure == ACTIVITY_ERASURE_FAILS) {
+        PURGE_PASS_NOTE(pass, "its write rates and writers cannot be erased; check the disk of "
+                              "the metadata directory");
+    }
+    return erasure != ACTIVITY_ERASING;
+}
+
 void purge_report_fill(struct broker *broker, struct broker_heartbeat_request *request)
 {
     struct purge_report *self = &broker->purge;
@@ -147,6 +164,9 @@ void purge_report_fill(struct broker *broker, struct broker_heartbeat_request *r
         return;
     }
     if (!ARRAY_ALL(dir, broker->dirs, broker->dir_count, purge_pass_poll(&self->pass, *dir))) {
+        return;
+    }
+    if (!erase_activity(broker)) {
         return;
     }
     *ITEMS_NEW(arena, request->purges, 1) = (struct broker_heartbeat_request_purge){

@@ -202,7 +202,8 @@ struct broker {
     /* The runtimes of those coordinators, indexed by enum coordinator_type. */
     struct coordinator *coordinators[INTERNAL_TOPIC_COUNT];
     struct hung_disks *hung_disks;
-    struct self_check *self_check; /* May be NULL. */
+    struct self_check *self_check;       /* May be NULL. */
+    struct group_sampler *group_sampler; /* Likewise. */
     struct registration registration;
     struct controller_registration controller_registration;
     struct assignments assignments;

@@ -11,6 +11,7 @@
 #include "broker/coordinator/transaction/adopted_transactions.h"
 #include "broker/forwarding/relay.h"
 #include "broker/history/metadata_events.h"
+#include "broker/history/node_activity.h"
 #include "broker/log/set_aside/held_logs.h"
 #include "broker/log/state/batch_cache.h"
 #include "broker/metadata/stored_tables.h"
@@ -25,6 +26,7 @@
 #include "broker/server/cluster_id.h"
 #include "broker/server/disk_recency.h"
 #include "broker/server/formatted_dirs.h"
+#include "broker/server/group_sampler.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/scrape/metrics_request.h"
 #include "broker/server/scrape/scrape.h"
@@ -716,6 +718,23 @@ static int64_t absent_since_ms(void *ctx, int32_t broker_id, int64_t broker_epoc
     return quorum_absent_since_ms(((struct broker *)ctx)->quorum, broker_id, broker_epoch);
 }
 
+static void open_activity(struct broker *broker)
+{
+    if (broker->history == NULL || !broker->history->is_broker) {
+        return;
+    }
+    struct node_activity_config config = {
+        .dir = log_dir_path(server_metadata_dir(broker)),
+        .max_bytes = (size_t)memory_plan_value(broker->settings, PLANNED_ACTIVITY),
+        .has_shutdown_file = broker->history->has_shutdown_file,
+        .shutdown_epoch =
+            broker->found[broker->settings->metadata_dir_index].clean_shutdown_broker_epoch,
+        .image = broker->image,
+        .is_image_current = &broker->has_caught_up};
+    broker->api.activity = node_activity_open(broker->env, &config);
+    group_sampler_start(broker);
+}
+
 static void open_quorum(struct broker *broker)
 {
     create_clients(broker);
@@ -776,4 +795,5 @@ static void open_quorum(struct broker *broker)
     broker->api.replicas = broker->replicas;
     broker->api.groups = broker->groups;
     broker->api.transactions = broker->transactions;
+    open_activity(broker);
 }

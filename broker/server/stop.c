@@ -3,6 +3,7 @@
 #include "broker/api/produce_forwarding.h"
 #include "broker/connections/host_limits.h"
 #include "broker/env/client_job.h"
+#include "broker/history/node_activity.h"
 #include "broker/history/node_history.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/topic_creator.h"
@@ -13,6 +14,7 @@
 #include "broker/server/controller_survey.h"
 #include "broker/server/disk_recency.h"
 #include "broker/server/endpoint_reachability.h"
+#include "broker/server/group_sampler.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/self_check.h"
 #include "broker/server/server_internal.h"
@@ -73,6 +75,13 @@ static bool may_close(const struct broker *broker, int i)
            (is_recovered || broker->found[i].clean_shutdown);
 }
 
+/* Returns the broker epoch for the clean shutdown file of log directory `i`. */
+static int64_t shutdown_epoch(const struct broker *broker, int i)
+{
+    int64_t epoch = broker->durability.withholds_epoch ? -1 : broker->registration.broker_epoch;
+    return epoch >= 0 ? epoch : broker->found[i].clean_shutdown_broker_epoch;
+}
+
 static void on_history_written(void *ctx)
 {
     server_schedule_step(ctx, stop_close_dirs);
@@ -85,21 +94,24 @@ void stop_close_dirs(struct broker *broker)
         access_audit_flush(broker->api.access_audit);
     }
     const char *failure = broker->exit_code != BROKER_EXIT_OK ? broker->why : NULL;
-    if (broker->stop_waits ||
-        !node_history_close(broker->history, failure, on_history_written, broker)) {
+    if (broker->stop_waits) {
+        return;
+    }
+    bool is_saved = node_activity_close(
+        broker->api.activity, shutdown_epoch(broker, broker->settings->metadata_dir_index),
+        on_history_written, broker);
+    if (!node_history_close(broker->history, failure, on_history_written, broker) || !is_saved) {
         return;
     }
     disk_recency_on_stop(broker);
-    int64_t epoch = broker->durability.withholds_epoch ? -1 : broker->registration.broker_epoch;
     /* Start the count at 1, so that it cannot reach zero before the loop has begun closing every
      * directory. */
     broker->dirs_waiting = 1;
     for (int i = 0; i < broker->all_dir_count; i++) {
         if (may_close(broker, i)) {
-            int64_t found_epoch = broker->found[i].clean_shutdown_broker_epoch;
             bool offline = log_dir_failed(broker->dirs[i]);
             broker->dirs_waiting++;
-            log_dir_close(broker->dirs[i], epoch >= 0 ? epoch : found_epoch,
+            log_dir_close(broker->dirs[i], shutdown_epoch(broker, i),
                           offline ? on_offline_dir_closed : on_dir_closed, broker);
         }
     }
@@ -148,6 +160,7 @@ void stop_cancel_tasks(struct broker *broker)
     failure_detector_stop(broker);
     endpoint_reachability_stop(broker);
     link_probes_stop(broker);
+    group_sampler_stop(broker);
     self_check_cancel_requests(broker);
     broker_lifecycle_stop(broker);
     controller_request_cancel(&broker->assignments.request, broker->env);

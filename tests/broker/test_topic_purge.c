@@ -141,6 +141,25 @@ static void append(struct record_list *records)
     brokers_run(t, 100);
 }
 
+static void count_activity_file(void *count, const char *path, const uint8_t *data, size_t size)
+{
+    *(int *)count += strstr(path, "activity") != NULL && memmem(data, size, &id, sizeof id) != NULL;
+}
+
+static void the_rates_and_writers_are_erased_at_the_confirmation(UNUSED void **state)
+{
+    int before = 0;
+    int after = 0;
+    start(ONE_BROKER);
+    brokers_run(t, 61000);
+    sim_disk_walk_durable(brokers_get(t, 1)->node, "/data", count_activity_file, &before);
+    delete_and_purge();
+    await_erasure();
+    sim_disk_walk_durable(brokers_get(t, 1)->node, "/data", count_activity_file, &after);
+    assert_int_equal(before, 1);
+    assert_int_equal(after, 0);
+}
+
 static void a_broker_that_missed_everything_erases_its_copy(UNUSED void **state)
 {
     start(THREE_BROKERS);
@@ -416,6 +435,7 @@ TEST_MAIN()
         SLOW_TEST(TEST(an_unregistered_broker_is_named_and_erases_later)),
         TEST(an_unheld_topic_is_purged_by_name_and_its_stray_by_id),
         TEST(a_delayed_deletion_is_durable_at_the_confirmation),
+        TEST(the_rates_and_writers_are_erased_at_the_confirmation),
         TEST(data_without_an_id_is_named_and_kept),
         TEST(a_journal_from_before_a_purge_reopens_it),
         TEST(a_log_that_failed_to_open_is_erased),

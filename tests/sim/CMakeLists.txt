@@ -20,7 +20,7 @@ program(sim
     checkers/lost_records.c checkers/excused_losses.c checkers/new_history.c workloads/loss_operator.c checkers/remote_loss.c checkers/remote_segments.c checkers/tiered_retention.c
     workloads/operator_mistakes.c workloads/backup_purge.c checkers/restore_points.c checkers/stored_points.c
     faults/segment_backup.c faults/segment_checkpoints.c checkers/segment_checkpoint_bytes.c faults/object_damage.c faults/object_store.c
-    faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c
+    faults/metadata_damage.c faults/epoch_jumps.c faults/clocks.c faults/missing_disks.c checkers/quorum_memory.c checkers/statistics.c checkers/activity.c
     faults/disaster.c checkers/backup_history.c workloads/restore_operator.c workloads/restore_producer.c workloads/restore_consumer.c checkers/restored_offsets.c
     faults/store_scenario.c faults/revert.c faults/copy.c checkers/lease.c faults/full_disks.c workloads/stored_topics.c checkers/kept_backups.c
     faults/healing_scenario.c workloads/healing_operator.c checkers/healing_moves.c checkers/healing_convergence.c
@@ -40,7 +40,7 @@ target_link_options(sim PRIVATE -Wl,--wrap=version_release,--wrap=version_string
   -Wl,--wrap=replica_fail_appends,--wrap=replica_defer_write,--wrap=replica_reject_acks_all,--wrap=replica_reject_unwritten
   -Wl,--wrap=replica_watch_cancel,--wrap=replicas_apply_partition,--wrap=failover_start
   -Wl,--wrap=log_append_for_client,--wrap=request_close_connection,--wrap=rpc_send
-  -Wl,--wrap=download_end,--wrap=reader_report_damage)
+  -Wl,--wrap=download_end,--wrap=reader_report_damage,--wrap=node_activity_add_write)
 
 unit_tests(sim_tests SOURCES checkers/remote_loss.c checkers/client_history.c checkers/exemptions.c result.c USES base)
 

@@ -16,6 +16,7 @@
  * the private API Relay, a broker passes this request to any voter, even without a quorum, and
  * the voter authorizes the original client. */
 #include "broker/api/handlers.h"
+#include "broker/api/statistics/past_section.h"
 #include "broker/api/statistics/sections.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metrics/client_table.h"
@@ -225,6 +226,10 @@ void api_describe_statistics(struct request *request)
     }
     if (body->sections == STATISTICS_METRICS) {
         request->api->describe_metrics(request);
+        return;
+    }
+    if (body->sections == STATISTICS_PAST) {
+        statistics_describe_past(request);
         return;
     }
     struct statistics_call *call = arena_alloc(&request->arena, sizeof *call);

@@ -148,6 +148,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
         return reject_append(append, result.error, result.message);
     }
     count_append(replica, &result, buf->data + offset, size);
+    append->is_duplicate = result.duplicate;
     append->base_offset = result.base_offset;
     append->log_append_time_ms = result.append_time_ms;
     append->log_start_offset = log_start(replica->log);

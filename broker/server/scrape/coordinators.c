@@ -52,9 +52,10 @@ static void add_share_progress(struct scrape *scrape, struct wire_str group_id,
     struct samples *out = scrape->samples;
     const struct image_topic *topic = image_topic_by_id(scrape->broker->image, &state->topic_id);
     bool is_known = state->start_offset >= 0 && state->delivery_complete_count >= 0;
-    const struct watermark *end = is_known && topic != NULL && state->partition >= 0
-                                      ? watermarks_request(scrape, topic, state->partition)
-                                      : NULL;
+    const struct watermark *end =
+        is_known && topic != NULL && state->partition >= 0
+            ? watermarks_request(&scrape->watermarks, topic, state->partition)
+            : NULL;
     if (end == NULL) {
         return;
     }
@@ -213,7 +214,8 @@ static void add_offset(struct scrape *scrape, const struct group_scan *scan)
         scrape->totals[METRIC_OFFSETS]++;
         return;
     }
-    const struct watermark *end = watermarks_request(scrape, scan->topic, scan->partition);
+    const struct watermark *end =
+        watermarks_request(&scrape->watermarks, scan->topic, scan->partition);
     if (end == NULL) {
         return;
     }

@@ -8,6 +8,11 @@
 /* In the units of samples.work. A slice covers 130 to 500 partitions. */
 enum { SLICE_WORK = 2000, STEP_WORK = 4 };
 
+static bool scrape_watermarks(struct scrape *scrape)
+{
+    return watermarks_step(&scrape->watermarks);
+}
+
 static const struct {
     bool (*step)(struct scrape *scrape);
     bool needs_coordinators;
@@ -75,6 +80,10 @@ void scrape_start(struct broker *broker, struct samples *samples, struct env_pos
     scrape->broker = broker;
     scrape->samples = samples;
     scrape->done = done;
+    scrape->watermarks = (struct watermarks){.broker = broker,
+                                             .arena = &samples->arena,
+                                             .resume = &scrape->resume,
+                                             .warnings = &broker->group_lag_warning};
     env_post_init(&scrape->resume, run_slice);
     if (broker->scrape != NULL) {
         ASSERT(broker->scrape->next == NULL);
@@ -106,7 +115,7 @@ void scrape_finish(struct broker *broker)
     scrape_history_free(broker->scrape_history);
     broker->scrape_history = scrape->history;
     offset_confirmation_cancel_round(&scrape->confirmation);
-    watermarks_free(scrape);
+    watermarks_free(&scrape->watermarks);
     bytes_free(&scrape->partitions.topic_name);
     bytes_free(&scrape->groups.scan.topic_name);
     env_post_cancel(broker->env, &scrape->resume);

@@ -10,22 +10,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/metric_table.h"
 #include "broker/server/server_internal.h"
-
-/* The high watermark of a partition for which a group has committed an offset. */
-struct watermark {
-    struct watermark_topic *topic;
-    int32_t partition;
-    int64_t offset; /* -1 if it is unknown. */
-    struct watermark *next;
-};
-
-struct watermarks {
-    struct watermark_topic *topics; /* A hash table keyed by topic name. */
-    struct watermark *unresolved;
-    struct leader_query *queries;
-    int pending_queries;
-    int64_t deadline_ms;
-};
+#include "broker/server/watermarks.h"
 
 enum { TIERING_GAUGES = METRIC_REMOTE_FAILING_PARTITIONS - METRIC_REMOTE_SIZE + 1 };
 
@@ -124,7 +109,6 @@ bool scrape_transactions(struct scrape *scrape);
 bool scrape_share_state(struct scrape *scrape);
 bool scrape_confirmation(struct scrape *scrape);
 bool scrape_groups(struct scrape *scrape);
-bool scrape_watermarks(struct scrape *scrape);
 bool scrape_group_lag(struct scrape *scrape);
 bool scrape_share_lag(struct scrape *scrape);
 bool scrape_share_deliveries(struct scrape *scrape);
@@ -168,10 +152,3 @@ void scrape_add_dir_integrity(const struct log_dir *dir, const struct labels *la
                               struct samples *out);
 
 void scrape_add_self_healing(struct samples *out, const struct controller *controller);
-
-/* Returns the entry that scrape_watermarks() will fill in, or NULL if the partition was created
- * during the scrape. */
-const struct watermark *watermarks_request(struct scrape *scrape, const struct image_topic *topic,
-                                           int32_t partition);
-/* Cancels the requests to other brokers. */
-void watermarks_free(struct scrape *scrape);

@@ -37,14 +37,14 @@ struct past_writer {
 
 struct topic_past {
     struct uuid id;
-    int64_t read_ms;        /* The earliest of the brokers' answers. Judge a silence by this time. */
+    int64_t read_ms; /* The earliest of the brokers' answers. Judge a silence by this time. */
     int64_t first_write_ms; /* These three are 0 if no write is known. */
     int64_t last_write_ms;
     int64_t steady_since_ms; /* The first write after the last long pause. */
     /* From then until read_ms, the topic had a running replica, and no write is missing. It is 0 if
      * the broker of some replica has not answered. Stops of a few seconds do not count. */
     int64_t observed_since_ms;
-    int64_t busiest_records; /* The most that one broker got in an hour over a day ago. */
+    int64_t week_ago_records; /* In the hour that contains the time a week ago; a lower bound. */
     /* The latest writer first, also of those that have stopped. None without Describe on the
      * cluster. */
     struct past_writer writers[ACTIVITY_WRITERS_MAX];

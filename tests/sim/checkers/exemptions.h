@@ -36,6 +36,11 @@
       "Each ShareFetch without a response may have counted towards the delivery limit.")           \
     LIMIT(UNSAVED_APPEND_TIME, EXCUSED, "broker/log/README.md#limit-unsaved-append-time",          \
           "A producer's period begins again if a replica crashed just after storing its batch.")   \
+    /* The past of topics */                                                                       \
+    X(ACTIVITY_OF_LOST_RECORDS, EXCUSED,                                                           \
+      "An acknowledged record stays counted if it is lost, and another then takes its offset.")    \
+    X(ACTIVITY_OF_OLD_DISK, EXCUSED,                                                               \
+      "A restored copy of a stopped broker cannot know that the broker has run since.")            \
     /* Handovers */                                                                                \
     X(FAILED_SUCCESSOR, SKIPPED,                                                                   \
       "A successor that was replaced before it led has no log to check.")                          \

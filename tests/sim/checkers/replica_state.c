@@ -1,4 +1,5 @@
 #include "broker/quorum/quorum_internal.h"
+#include "tests/sim/checkers/activity.h"
 #include "tests/sim/checkers/excused_losses.h"
 #include "tests/sim/checkers/exemptions.h"
 #include "tests/sim/checkers/replica_state.h"
@@ -36,6 +37,7 @@ struct checker {
     bool is_present[SERVERS_MAX][TRACKED_LOGS_MAX]; /* The replica existed at the last check. */
     struct isr_checker isr;
     struct statistics_checker statistics[SERVERS_MAX];
+    struct activity_checker *activity;
     int64_t next_check_us; /* Time of the next check of partition replicas. */
     uint64_t elections;
     uint64_t leader_changes;
@@ -96,6 +98,7 @@ struct checker *checker_new(struct simulation *run)
 {
     struct checker *checker = mem_zalloc(sizeof *checker);
     checker->u = run;
+    checker->activity = activity_checker_new(run);
     track_log(checker, QUORUM_TOPIC, 0, false);
     checker->logs[0].history = image_history_new();
     for (int part = 0; part < client_history_partition_count(run->history); part++) {
@@ -141,6 +144,7 @@ void checker_free(struct checker *checker)
     for (int i = 0; i < SERVERS_MAX; i++) {
         statistics_checker_free(&checker->statistics[i]);
     }
+    activity_checker_free(checker->activity);
     mem_free(checker);
 }
 
@@ -685,6 +689,7 @@ void checker_step(struct checker *checker)
             strays_check(checker, &run->servers[i]);
             disk_account_check_held(&run->servers[i]);
             statistics_check(&checker->statistics[i], &run->servers[i]);
+            activity_check(checker->activity, &run->servers[i]);
         }
         if (run->transactions != NULL) {
             each_replica(checker, check_compaction);

@@ -1,12 +1,11 @@
-/* Finds the high watermarks from which group lag is computed.
- *
- * Happy path: partitions that this broker leads are read directly. The other leaders are queried in
+/* Happy path: partitions that this broker leads are read directly. The other leaders are queried in
  * parallel with ListOffsets, in requests that are small enough not to delay either event loop.
  *
  * Failure modes: a high watermark stays unknown if the partition has no leader, or if its leader
  * returns an error or misses the deadline. A follower's copy is never used, as it may be stale. */
-#include "broker/metrics/samples.h"
-#include "broker/server/scrape/scrape_internal.h"
+#include "broker/server/watermarks.h"
+
+#include "broker/server/server_internal.h"
 #include "common/wire/kafka_constants.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/list_offsets.h"
@@ -23,7 +22,7 @@ struct watermark_topic {
 
 struct leader_query {
     struct leader_query *next;
-    struct scrape *scrape;
+    struct watermarks *all;
     struct watermark *unsent;
     struct rpc_call call;
     struct list_offsets_request request;
@@ -36,11 +35,10 @@ static struct watermark_topic *find_topic(const struct watermarks *all, struct w
     return HASH_GET(all->topics, name.data, name.size);
 }
 
-const struct watermark *watermarks_request(struct scrape *scrape, const struct image_topic *topic,
+const struct watermark *watermarks_request(struct watermarks *all, const struct image_topic *topic,
                                            int32_t partition)
 {
-    struct watermarks *all = &scrape->watermarks;
-    struct arena *arena = &scrape->samples->arena;
+    struct arena *arena = all->arena;
     struct watermark_topic *entry = find_topic(all, wire_str(topic->name));
     if (entry == NULL) {
         entry = arena_alloc(arena, sizeof *entry +
@@ -62,7 +60,7 @@ const struct watermark *watermarks_request(struct scrape *scrape, const struct i
 
 static void send_request(struct leader_query *query)
 {
-    struct broker *broker = query->scrape->broker;
+    struct broker *broker = query->all->broker;
     struct list_offsets_request_topic *topic = NULL;
     query->request = (struct list_offsets_request){.replica_id = REPLICA_ID_CONSUMER,
                                                    .topics = {query->topics, 0}};
@@ -80,7 +78,7 @@ static void send_request(struct leader_query *query)
                                                     .current_leader_epoch = -1,
                                                     .timestamp = TIMESTAMP_LATEST};
     }
-    query->call.timeout_ms = query->scrape->watermarks.deadline_ms - env_now_ms(broker->env);
+    query->call.timeout_ms = query->all->deadline_ms - env_now_ms(broker->env);
     rpc_send(broker->rpc, &query->call);
 }
 
@@ -108,33 +106,32 @@ static enum kafka_error store_offsets(struct watermarks *all,
 static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct leader_query *query = CONTAINER_OF(call, struct leader_query, call);
-    struct broker *broker = query->scrape->broker;
-    struct watermarks *all = &query->scrape->watermarks;
+    struct watermarks *all = query->all;
+    struct broker *broker = all->broker;
     bool responded = result->error == ERR_NONE;
     enum kafka_error error =
         responded ? store_offsets(all, result->response) : KAFKA_NETWORK_EXCEPTION;
-    if (error != KAFKA_NONE) {
-        env_log(broker->env,
-                warning_limit_level(broker->env, &broker->group_lag_warning, KAFKA_NONE),
+    if (error != KAFKA_NONE && all->warnings != NULL) {
+        env_log(broker->env, warning_limit_level(broker->env, all->warnings, KAFKA_NONE),
                 "metrics: group lag is incomplete, because ListOffsets to broker %d failed: %s",
                 call->broker_id, responded ? kafka_error_name(error) : result->error_message);
     }
     if (responded && query->unsent != NULL && env_now_ms(broker->env) < all->deadline_ms) {
         send_request(query);
     } else if (--all->pending_queries == 0) {
-        env_post(broker->env, &query->scrape->resume);
+        env_post(broker->env, all->resume);
     }
 }
 
-static struct leader_query *query_for(struct scrape *scrape, int32_t leader)
+static struct leader_query *query_for(struct watermarks *all, int32_t leader)
 {
-    struct leader_query **link = &scrape->watermarks.queries;
+    struct leader_query **link = &all->queries;
     while (*link != NULL && (*link)->call.broker_id != leader) {
         link = &(*link)->next;
     }
     if (*link == NULL) {
-        struct leader_query *query = arena_alloc(&scrape->samples->arena, sizeof *query);
-        query->scrape = scrape;
+        struct leader_query *query = arena_alloc(all->arena, sizeof *query);
+        query->all = all;
         query->call = (struct rpc_call){.broker_id = leader,
                                         .channel = RPC_CHANNEL_METRICS,
                                         .api_key = WIRE_LIST_OFFSETS,
@@ -147,16 +144,16 @@ static struct leader_query *query_for(struct scrape *scrape, int32_t leader)
     return *link;
 }
 
-static void resolve(struct scrape *scrape, struct watermark *wanted)
+static void resolve(struct watermarks *all, struct watermark *wanted)
 {
-    struct broker *broker = scrape->broker;
+    struct broker *broker = all->broker;
     const struct image_partition *partition =
         image_partition_of(broker->image, &wanted->topic->id, wanted->partition);
     if (partition == NULL || partition->leader < 0) {
         return;
     }
     if (partition->leader != broker->node_id) {
-        struct leader_query *query = query_for(scrape, partition->leader);
+        struct leader_query *query = query_for(all, partition->leader);
         wanted->next = query->unsent;
         query->unsent = wanted;
         return;
@@ -169,16 +166,15 @@ static void resolve(struct scrape *scrape, struct watermark *wanted)
     }
 }
 
-bool scrape_watermarks(struct scrape *scrape)
+bool watermarks_step(struct watermarks *all)
 {
-    struct watermarks *all = &scrape->watermarks;
     struct watermark *wanted = all->unresolved;
     if (wanted != NULL) {
         all->unresolved = wanted->next;
-        resolve(scrape, wanted);
+        resolve(all, wanted);
         return true;
     }
-    all->deadline_ms = env_now_ms(scrape->broker->env) + DEADLINE_MS;
+    all->deadline_ms = env_now_ms(all->broker->env) + DEADLINE_MS;
     for (struct leader_query *query = all->queries; query != NULL; query = query->next) {
         all->pending_queries++;
         send_request(query);
@@ -186,11 +182,10 @@ bool scrape_watermarks(struct scrape *scrape)
     return false;
 }
 
-void watermarks_free(struct scrape *scrape)
+void watermarks_free(struct watermarks *all)
 {
-    for (struct leader_query *query = scrape->watermarks.queries; query != NULL;
-         query = query->next) {
+    for (struct leader_query *query = all->queries; query != NULL; query = query->next) {
         rpc_cancel(&query->call);
     }
-    HASH_CLEAR(hh, scrape->watermarks.topics);
+    HASH_CLEAR(hh, all->topics);
 }

@@ -1,0 +1,13 @@
+/* Checks what the brokers remember of the writes to the run's topics:
+ *
+ * - All brokers together never count more records than the topic has committed, so a retry, a
+ *   change of leader or a restart counts none twice.
+ * - After a restart, a broker's store has every record that it had counted, except in a period that
+ *   it marks as lost, and no others. */
+#pragma once
+
+#include "tests/sim/simulation.h"
+
+struct activity_checker *activity_checker_new(struct simulation *run);
+void activity_checker_free(struct activity_checker *checker);
+void activity_check(struct activity_checker *checker, const struct server *server);

@@ -1,0 +1,1 @@
+unit_tests(history_tests USES history simenv env wire base)
