@@ -71,12 +71,17 @@ bool sparkline_is_active(const struct sparkline *s)
     return decode_point(MAX(s->points[SPARKLINE_POINTS - 1], s->points[SPARKLINE_POINTS - 2])) > 0;
 }
 
-int sparkline_format(const struct sparkline *s, int64_t least_scale, char *out)
+const char *sparkline_glyph(float height, bool is_positive)
 {
-    enum { RAISED = 3, TOP = 6 }; /* A full block would touch the row above. */
-    static const char *const levels[2][TOP + 1] = {
+    static const char *const levels[2][SPARKLINE_TOP + 1] = {
         {"_", ".", ":", "-", "=", "+", "#"},
         {"\u2581", "\u2582", "\u2583", "\u2584", "\u2585", "\u2586", "\u2587"}};
+    return levels[text_is_utf8()][MAX((int)(height + 0.5f), is_positive ? 1 : 0)];
+}
+
+int sparkline_format(const struct sparkline *s, int64_t least_scale, char *out)
+{
+    enum { RAISED = 3, TOP = SPARKLINE_TOP };
     float peak = 0;
     float least = FLT_MAX;
     float sum = 0;
@@ -101,8 +106,7 @@ int sparkline_format(const struct sparkline *s, int64_t least_scale, char *out)
         float value = decode_point(*point);
         float height = is_raised ? RAISED + (TOP - RAISED) * MAX(value - least, 0.0f) / range
                                  : TOP * value / scale;
-        int level = MAX((int)(height + 0.5f), value > 0 ? 1 : 0);
-        text_add(out, "%s", *point == 0 ? " " : levels[text_is_utf8()][level]);
+        text_add(out, "%s", *point == 0 ? " " : sparkline_glyph(height, value > 0));
     }
     return peak > 0 ? (int)(100 * decode_point(s->points[SPARKLINE_POINTS - 1]) / mean) : 0;
 }

@@ -34,3 +34,7 @@ bool sparkline_is_active(const struct sparkline *s);
  * positive and all values exceed it, the line starts at half height and shows their change. Returns
  * the newest value as a percentage of the mean, or else 0. */
 int sparkline_format(const struct sparkline *s, int64_t least_scale, char *out);
+
+enum { SPARKLINE_TOP = 6 }; /* A full block would touch the row above. */
+/* Returns the cell for a height from 0 to SPARKLINE_TOP. A positive value is never drawn as 0. */
+const char *sparkline_glyph(float height, bool is_positive);

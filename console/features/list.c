@@ -7,6 +7,7 @@
     X(overview)                                                                                    \
     X(topics)                                                                                      \
     X(groups)                                                                                      \
+    X(past)                                                                                        \
     X(brokers)                                                                                     \
     X(partitions)                                                                                  \
     X(clients)                                                                                     \

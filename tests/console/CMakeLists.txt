@@ -32,6 +32,10 @@ unit_tests(test_console_migration_rules FOLDERS ${folders} TESTS test_console_mi
 unit_tests(test_console_deliveries FOLDERS ${folders} TESTS test_console_deliveries
   SOURCES ../../broker/share/delivery_table.c ../../broker/metrics/change_table.c USES console_poller)
 
+# This test also links the broker's activity store.
+unit_tests(test_console_past FOLDERS ${folders} TESTS test_console_past SOURCES fixtures/past_fixture.c
+  USES ${console} history LINKS PkgConfig::JANSSON)
+
 unit_tests(console_tests FOLDERS ${folders} SOURCES fixtures/screen_fixture.c fixtures/cluster_snapshot_fixture.c USES ${console} console_mock
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 

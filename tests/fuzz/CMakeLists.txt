@@ -39,6 +39,8 @@ endfunction()
 
 fuzz_target(fuzz_request SOURCES fuzz_request.c USES wire_random_message)
 fuzz_target(fuzz_stored_rows SOURCES fuzz_stored_rows.c USES old_formats wire base)
+fuzz_target(fuzz_activity_file SOURCES fuzz_activity_file.c USES history simenv wire base)
+fuzz_target(fuzz_past_merge SOURCES fuzz_past_merge.c USES console_responses)
 fuzz_target(fuzz_acl SOURCES fuzz_acl.c USES acl)
 fuzz_target(fuzz_batch SOURCES fuzz_batch.c USES log wire)
 fuzz_target(fuzz_mirror_text SOURCES fuzz_mirror_text.c USES wire base)

@@ -112,6 +112,7 @@ struct poll {
     struct rotation group_rotation;
     struct statistics_poll statistics;
     struct history_poll history;
+    struct past_poll *past; /* NULL until a scope asks for it. */
     struct group_listing listing;
     struct transaction_poll transactions;
     struct refusal refusals[REFUSABLE_APIS];

@@ -8,6 +8,7 @@
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
 #include "console/core/feature.h"
+#include "console/core/poller/poll_past.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/links.h"
 
@@ -198,6 +199,7 @@ static void begin_leaders(struct poll *p)
 
 void poll_stage_begin(struct poll *p, enum stage stage)
 {
+    poll_past_begin_stage(p, stage);
     switch (stage) {
     case STAGE_CLUSTER:
         request_cluster(p);

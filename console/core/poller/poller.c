@@ -14,6 +14,7 @@
 #include "console/core/model/derive.h"
 #include "console/core/model/rate_and_lag_trends.h"
 #include "console/core/poller/local_mutes.h"
+#include "console/core/poller/poll_past.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/freshness.h"
@@ -297,6 +298,7 @@ static void publish(struct poll *p)
     poll_review_healing(p);
     done->awaits_links = poll_wants_links(p) && done->parts[MODEL_LINKS].read_ms == 0;
     done->timeline = timeline_ref(history_poll_merge(&p->history, done));
+    poll_past_publish(p);
     services_apply(p->services, done, false);
     local_mutes_apply(p->muted, done);
     if (p->annotate != NULL) {
@@ -789,6 +791,7 @@ void poll_free(struct poll *p)
     transaction_scan_free(&p->transactions.scan);
     poll_statistics_free(&p->statistics);
     history_poll_free(&p->history);
+    poll_past_free(p);
     arena_free(&p->round_arena);
     mem_free(p->late);
     model_unref(p->draft);
@@ -841,7 +844,8 @@ static bool scope_has_unread(const struct poll *p, const struct poll_scope *scop
 void poll_set_scope(struct poll *p, struct poll_scope *scope)
 {
     bool starts_survey = scope->survey_id != 0 && scope->survey_id != p->scope.survey_id;
-    if (starts_survey || (!p->paused && scope_has_unread(p, scope))) {
+    if (starts_survey ||
+        (!p->paused && (scope_has_unread(p, scope) || poll_past_lacks_details(p, scope)))) {
         poll_now(p);
     }
     poll_scope_free(&p->next_scope);

@@ -119,6 +119,10 @@ struct poll_scope {
     void (*history)(struct poll *p); /* NULL, or set by poll_scope_add_history(). */
     /* The events that the nodes must identify; see timeline_format_selection(). */
     char history_selection[TEXT_MAX];
+    bool past; /* Read the overview of what the brokers remember; see poll_past.h. */
+    /* The objects whose whole past is needed, or NULL. The names are in `arena`. */
+    const char *past_topic;
+    const char *past_group;
     /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
     bool restart_safety;
     bool broken_links;        /* Read the links that do not work, even without MODEL_QUORUM or with

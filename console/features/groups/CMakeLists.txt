@@ -1,1 +1,1 @@
-feature(USES feature_records feature_topics regex)
+feature(USES feature_past feature_records feature_topics regex)

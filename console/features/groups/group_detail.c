@@ -20,6 +20,7 @@
 #include "console/core/views/view.h"
 #include "console/features/groups/group_rebalance.h"
 #include "console/features/groups/screens.h"
+#include "console/features/past/past.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
@@ -357,7 +358,12 @@ void groups_summarize(const struct view *v, struct object_summary *out)
 json_t *group_detail_json(const struct view *v)
 {
     const struct model_group *g = group_detail_selected(v);
-    return JSON_ARRAY_OF(one, g, g != NULL, json_of_struct(&group_fields, v->model, v->model, one));
+    json_t *list =
+        JSON_ARRAY_OF(one, g, g != NULL, json_of_struct(&group_fields, v->model, v->model, one));
+    if (g != NULL) {
+        past_add_json(v, json_array_get(list, 0));
+    }
+    return list;
 }
 
 int group_detail_require_members(const struct view *v)

@@ -1,1 +1,1 @@
-feature(USES feature_clients feature_records feature_groups feature_topics)
+feature(USES feature_past feature_clients feature_records feature_groups feature_topics)

@@ -16,6 +16,7 @@
 #include "console/features/partitions/key_session.h"
 #include "console/features/partitions/replicas.h"
 #include "console/features/partitions/screens.h"
+#include "console/features/past/past.h"
 
 /* A writer or a reader. */
 struct participant {
@@ -579,6 +580,7 @@ static json_t *flow_json(const struct view *v)
     json_t *document = clients_json(v);
     json_object_set_new(document, "groups",
                         json_of_rows(v->model, VIEW_TARGET(&view_groups, .topic = v->scope.topic)));
+    past_add_json(v, document);
     return document;
 }
 

@@ -10,8 +10,8 @@
 
 struct past_merge;
 
-/* `query` is what each broker is asked, and must outlive the merge. The objects that it names get
- * an entry even if no broker has a record of them. Further objects are ignored at `max_bytes`. */
+/* `query` is what each broker is asked. The objects that it names get an entry even if no broker
+ * has a record of them. A page that would exceed `max_bytes` counts as malformed. */
 struct past_merge *past_merge_new(const struct describe_statistics_request_past *query,
                                   int64_t now_ms, size_t max_bytes);
 void past_merge_free(struct past_merge *merge); /* Accepts NULL. */
