@@ -15,7 +15,7 @@
 #include "console/base/clock.h"
 #include "tests/console/mock/handlers.h"
 
-enum { MAX_FRAME_BYTES = 16 << 20, MAX_API = 128 };
+enum { MAX_FRAME_BYTES = 16 << 20, MAX_API = 256 };
 
 struct listener {
     struct mock *mock;
@@ -44,7 +44,7 @@ struct mock {
     struct listener *listeners;
     int listener_count;
     struct list clients;
-    int64_t counts[MAX_API];
+    int64_t counts[MAX_API]; /* In the order of wire_api_all(). */
 };
 
 static void on_closed_timer(uv_handle_t *handle)
@@ -183,7 +183,7 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     struct wire_in in = wire_in_of(frame->data, frame->size);
     bool served = wire_get_request_header(&in, &h) == ERR_NONE && mock_serves(h.api_key);
     if (served) {
-        c->listener->mock->counts[h.api_key]++;
+        c->listener->mock->counts[wire_api_of(h.api_key) - wire_api_all(&(size_t){0})]++;
         served = handle_request(c, &in, &h);
     }
     buf_unref(frame);
@@ -290,7 +290,7 @@ void mock_print_counts(const struct mock *m, FILE *to)
 {
     for (int i = 0; i < MAX_API; i++) {
         if (m->counts[i] > 0) {
-            fprintf(to, "%s %lld\n", wire_api_of((int16_t)i)->name, (long long)m->counts[i]);
+            fprintf(to, "%s %lld\n", wire_api_all(&(size_t){0})[i].name, (long long)m->counts[i]);
         }
     }
 }
