@@ -95,7 +95,7 @@ endforeach()
 add_custom_target(test_programs)
 add_dependencies(test_programs barnabasd barnabas console_driver mock_cluster generate_tls_files sequence_producer client_history_producer
   transaction_producer network_fault_injector clock_shifter disk_failure_injector heap_usage_reporter name_server_stub
-  print_tables crashing_program macos_imitation test_object_store write_log_for_kafka read_log_from_kafka)
+  print_tables write_activity crashing_program macos_imitation test_object_store write_log_for_kafka read_log_from_kafka)
 
 unset(CMAKE_DIRECTORY_LABELS)
 add_test(NAME mutants_apply COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutants/run.py --check)

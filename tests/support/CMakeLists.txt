@@ -1,6 +1,7 @@
 program(mock_cluster SOURCES mock_cluster.c USES console_mock base LINKS PkgConfig::LIBUV)
 program(generate_tls_files SOURCES generate_tls_files.c certs.c USES base LINKS PkgConfig::CMOCKA PkgConfig::OPENSSL)
 program(print_tables SOURCES print_tables.c USES api wire base)
+program(write_activity SOURCES write_activity.c rng.c USES history wire base)
 add_library(metadata_inspect STATIC metadata_inspect.c)
 target_link_libraries(metadata_inspect PUBLIC metadata)
 add_library(test_rng STATIC rng.c)
