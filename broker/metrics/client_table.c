@@ -57,6 +57,29 @@ struct client_counters client_table_total(const struct client_table *table)
     return total;
 }
 
+void client_table_advance_window(struct client_table *table, int64_t now_ms)
+{
+    if (now_ms - table->earlier_ms[1] < CLIENT_WINDOW_MS) {
+        return;
+    }
+    table->earlier_ms[0] = table->earlier_ms[1];
+    table->earlier_ms[1] = now_ms;
+    table->earlier_totals[0] = table->earlier_totals[1];
+    table->earlier_totals[1] = client_table_total(table);
+    uint32_t position = 0;
+    for (struct client_entry *c;
+         (c = (struct client_entry *)heavy_hitters_next(&table->clients, &position)) != NULL;) {
+        c->earlier[0] = c->earlier[1];
+        c->earlier[1] = c->counters;
+    }
+    position = 0;
+    for (struct client_partition *p; (p = (struct client_partition *)heavy_hitters_next(
+                                          &table->partitions, &position)) != NULL;) {
+        p->earlier[0] = p->earlier[1];
+        p->earlier[1] = p->counters;
+    }
+}
+
 /* Returns false if `from` was truncated. */
 static bool copy_text(char *to, size_t capacity, struct wire_str from)
 {

@@ -47,6 +47,7 @@ struct client_report {
 struct client_entry {
     struct heavy_hitter base;
     struct client_counters counters;
+    struct client_counters earlier[2]; /* At client_table.earlier_ms. */
     int32_t connections;
     bool is_shared;         /* The entry counts the tenant's clients that have none of their own. */
     bool is_node;           /* The client has sent a request that only another node may send. */
@@ -79,12 +80,17 @@ struct client_partition {
     struct uuid topic_id;
     int32_t partition;
     struct client_transfer counters;
+    struct client_transfer earlier[2]; /* At client_table.earlier_ms. */
 };
 
 struct client_table {
     struct heavy_hitters clients;    /* Of struct client_entry. */
     struct heavy_hitters partitions; /* Of struct client_partition. */
     struct client_entry unlisted;
+    /* The last two times at which the counters were copied, the older first. Both are 0 at first,
+     * as are the copies. */
+    int64_t earlier_ms[2];
+    struct client_counters earlier_totals[2];
 };
 
 /* Says where a client's traffic is counted. It owns nothing, and may be copied and kept as long as
@@ -108,6 +114,9 @@ struct client_table *client_table_new(void);
 void client_table_free(struct client_table *table); /* Accepts NULL. */
 /* Returns the counters of all traffic since the table was created. */
 struct client_counters client_table_total(const struct client_table *table);
+
+/* Copies the counters if CLIENT_WINDOW_MS have passed since the last time. */
+void client_table_advance_window(struct client_table *table, int64_t now_ms);
 
 /* Makes binding->ref refer to a client. This only compares the client id, unless that has changed
  * or has no entry. Unbind the connection before its user changes. */

@@ -106,7 +106,7 @@ void heavy_hitters_vote(struct heavy_hitters *table, uint64_t key, int64_t weigh
     heavy_hitter_add(&set->candidate, weight, now_ms);
 }
 
-const struct heavy_hitter *heavy_hitters_next(const struct heavy_hitters *table, uint32_t *position)
+struct heavy_hitter *heavy_hitters_next(const struct heavy_hitters *table, uint32_t *position)
 {
     while (table->sets != NULL && *position / HEAVY_HITTER_WAYS < table->set_count) {
         const struct heavy_hitter_set *set = table->sets[*position / HEAVY_HITTER_WAYS];

@@ -53,5 +53,4 @@ struct heavy_hitter *heavy_hitters_get(struct heavy_hitters *table, uint64_t key
 void heavy_hitters_vote(struct heavy_hitters *table, uint64_t key, int64_t weight, int64_t now_ms);
 void heavy_hitter_add(struct heavy_hitter *entry, int64_t weight, int64_t now_ms);
 /* Iterates over the entries; *position starts at 0. Returns NULL after the last one. */
-const struct heavy_hitter *heavy_hitters_next(const struct heavy_hitters *table,
-                                              uint32_t *position);
+struct heavy_hitter *heavy_hitters_next(const struct heavy_hitters *table, uint32_t *position);

@@ -163,6 +163,10 @@ struct replica {
     /* A deferred callback that updates the high watermark and completes waiting requests. */
     struct env_post advance_post;
     struct replica_traffic traffic;
+    /* Valid on a leader. Their samples are in the manager's logs. */
+    struct sample_trail watermark_trail;
+    struct sample_trail bytes_in_trail;
+    struct sample_trail bytes_out_trail;
     struct list removed_node; /* Entry in manager->removed during deletion. */
     struct replica *prev;     /* The links of the list at manager->first. */
     struct replica *next;
@@ -213,6 +217,8 @@ struct replica_manager {
     char next_held_key[UUID_TEXT_BYTES]; /* Where held_replicas_report_lost() continues. */
     struct intern_table shared;          /* The topic names, configs, replica lists and ISRs. */
     struct change_table changes;
+    struct sample_log watermark_samples;
+    struct sample_log traffic_samples;
     struct list fetchers;
     struct receive_budget *receive_budgets; /* Indexed like `dirs`. */
     struct logger_limit fetch_warning;      /* Rate limit for per-partition fetch warnings. */
@@ -261,6 +267,14 @@ struct replica_manager {
 static inline void replica_mark_changed(const struct replica *replica)
 {
     change_table_mark(&replica->manager->changes, replica->change_slot);
+}
+
+/* Call this just before a value with a trail changes. */
+static inline void replica_note_change(const struct replica *replica, struct sample_log *log,
+                                       struct sample_trail *trail, int64_t old_value)
+{
+    int64_t now_ms = env_now_ms(replica->manager->env);
+    sample_log_note(log, trail, old_value, now_ms, now_ms);
 }
 
 void replica_table_add(struct replica_manager *manager, struct replica *replica);

@@ -29,7 +29,10 @@ struct follower_statistics replica_follower_statistics(const struct replica *rep
     const struct follower *follower = &replica->followers.items[index];
     int64_t lag =
         log_end(replica->log) - (follower->end >= 0 ? follower->end : replica->epoch_start);
+    struct lag_record record = follower_lag_record(replica, follower);
     return (struct follower_statistics){.broker_id = follower->id,
+                                        .slow_seconds = record.slow_seconds,
+                                        .slow_lag_ms = record.worst_ms,
                                         .is_in_sync = isr_has(replica, follower->id),
                                         .end_offset = follower->end,
                                         .lag = lag > 0 ? lag : 0,
@@ -45,9 +48,26 @@ const struct replica_traffic *replica_traffic(const struct replica *replica)
 
 void replica_count_consumed(struct replica *replica, int64_t bytes, int64_t records)
 {
+    if (bytes > 0) {
+        replica_note_change(replica, &replica->manager->traffic_samples, &replica->bytes_out_trail,
+                            replica->traffic.bytes_out);
+    }
     replica->traffic.bytes_out += bytes;
     replica->traffic.records_out += records;
     replica_mark_changed(replica);
+}
+
+struct replica_samples replica_samples(const struct replica *replica,
+                                       const struct sample_query *query)
+{
+    const struct replica_manager *manager = replica->manager;
+    return (struct replica_samples){
+        .high_watermark = sample_log_encode(&manager->watermark_samples, &replica->watermark_trail,
+                                            replica->high_watermark, query),
+        .bytes_in = sample_log_encode(&manager->traffic_samples, &replica->bytes_in_trail,
+                                      replica->traffic.bytes_in, query),
+        .bytes_out = sample_log_encode(&manager->traffic_samples, &replica->bytes_out_trail,
+                                       replica->traffic.bytes_out, query)};
 }
 
 struct change_table *replicas_changes(struct replica_manager *manager)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/metrics/change_table.h"
+#include "broker/metrics/sample_log.h"
 
 struct replica;
 struct replica_manager;
@@ -28,6 +29,9 @@ struct follower_statistics {
     int64_t lag;        /* Until then, the offsets that were appended in this epoch. */
     /* If `lag` is positive, the monotonic time since which the follower has not caught up. */
     int64_t behind_since_ms;
+    /* As in struct lag_record, with the current second in bit 0. */
+    uint16_t slow_seconds;
+    int32_t slow_lag_ms;
 };
 
 int64_t replicas_count(const struct replica_manager *manager);
@@ -50,6 +54,16 @@ struct replica_traffic {
 
 const struct replica_traffic *replica_traffic(const struct replica *replica);
 void replica_count_consumed(struct replica *replica, int64_t bytes, int64_t records);
+
+/* The recent values of a leader, since its leader epoch began. */
+struct replica_samples {
+    struct wire_bytes high_watermark;
+    struct wire_bytes bytes_in;
+    struct wire_bytes bytes_out;
+};
+
+struct replica_samples replica_samples(const struct replica *replica,
+                                       const struct sample_query *query);
 
 /* Returns the table of all replicas. A replica is marked, at the latest in the next iteration of
  * the event loop, when its role, offsets, size, directory, damage, traffic or followers change. */

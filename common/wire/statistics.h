@@ -33,6 +33,9 @@ enum client_reported {
     CLIENT_REPORTED_COUNT
 };
 
+/* The rates of clients cover this time, or up to twice as much. */
+enum { CLIENT_WINDOW_MS = 3500 };
+
 /* What takes a share of a full event loop. */
 enum loop_share_kind {
     LOOP_SHARE_TOPIC,

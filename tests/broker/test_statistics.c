@@ -32,6 +32,7 @@ struct console {
     const char *user; /* NULL for the anonymous user. */
     struct wire_bytes cursor;
     int32_t max_entries;
+    int32_t recent_ms;
 };
 
 static const struct describe_statistics_response *ask(struct console *console, int32_t sections)
@@ -39,8 +40,10 @@ static const struct describe_statistics_response *ask(struct console *console, i
     struct raw_conn *c = console->user != NULL
                              ? raw_conn_new_as(console->broker, 9092, console->user)
                              : raw_conn_new(console->broker);
-    struct describe_statistics_request request = {
-        .sections = sections, .cursor = console->cursor, .max_entries = console->max_entries};
+    struct describe_statistics_request request = {.sections = sections,
+                                                  .cursor = console->cursor,
+                                                  .max_entries = console->max_entries,
+                                                  .recent_ms = console->recent_ms};
     const struct describe_statistics_response *response =
         raw_conn_call(c, WIRE_DESCRIBE_STATISTICS, 0, &request, &arena);
     assert_int_equal(response->error_code, KAFKA_NONE);
@@ -55,6 +58,13 @@ static const struct describe_statistics_response *ask(struct console *console, i
     raw_conn_free(c);
     console->cursor = copy->cursor;
     return copy;
+}
+
+static const struct describe_statistics_response *ask_for_samples(struct one_broker *b,
+                                                                  const char *user)
+{
+    return ask(&(struct console){.broker = b, .user = user, .recent_ms = VALUE_SAMPLES_WINDOW_MS},
+               ALL | STATISTICS_CLIENTS);
 }
 
 static const struct describe_statistics_response_partition *
@@ -637,6 +647,12 @@ static void test_follower_lag(void **state)
     brokers_run(t, 3000);
     r = ask(&console, ALL);
     assert_true(follower_in(r, slow)->lag == 0 && partition_in(r, "a", 0)->high_watermark == 4);
+    r = ask_for_samples(console.broker, NULL);
+    assert_true(follower_in(r, slow)->slow_seconds != 0);
+    assert_in_range(follower_in(r, slow)->slow_lag_ms, 1500, 2500);
+    assert_int_equal(follower_in(r, 6 - leader - slow)->slow_seconds, 0);
+    brokers_run(t, 16000);
+    assert_int_equal(follower_in(ask_for_samples(console.broker, NULL), slow)->slow_seconds, 0);
     three_brokers_free(t);
 }
 
@@ -680,6 +696,110 @@ static void test_leader_change_and_restart(void **state)
     assert_int_equal(r->reset_sections, STATISTICS_PARTITIONS | STATISTICS_GROUPS);
     p = partition_in(r, "a", 0);
     assert_true(!p->is_leader && p->log_end_offset == 2 && p->records_in == 0);
+    three_brokers_free(t);
+}
+
+/* Returns the values, newest first, as in "3 2 0". */
+static const char *values_of(struct wire_bytes encoded)
+{
+    struct value_sample samples[VALUE_SAMPLES_MAX];
+    const char *text = "";
+    for (int i = 0, count = value_samples_decode(encoded, samples); i < count; i++) {
+        text =
+            arena_printf(&arena, "%s%s%lld", text, i > 0 ? " " : "", (long long)samples[i].value);
+    }
+    return text;
+}
+
+static void test_recent_samples(UNUSED void **state)
+{
+    struct group_fixture *f = group_fixture_new(NULL);
+    broker_record_pauses(f->broker->broker);
+    for (int i = 1; i <= 3; i++) {
+        wait_ms(f, 5000);
+        produce_one(f->conn, "t", 0);
+        produce_one(f->conn, "t", 0);
+        commit_range(f->conn, "g", "t", 0, 1, MIN(i, 2)); /* The last one changes nothing. */
+    }
+    call(f, WIRE_FETCH, 12, new_fetch_request(&arena, 1, 0, 1));
+    wait_ms(f, 1000);
+    const struct describe_statistics_response *r = ask_for_samples(f->broker, NULL);
+    const struct describe_statistics_response_partition *p = partition_in(r, "t", 0);
+    assert_true(r->has_recent && p->bytes_out > 0);
+    assert_string_equal(values_of(p->watermark_samples), "6 4 2 0");
+    assert_string_equal(values_of(p->bytes_out_samples),
+                        arena_printf(&arena, "%d 0", (int)p->bytes_out));
+    assert_string_equal(values_of(partition_in(r, "orders", 0)->watermark_samples), "0");
+    struct value_sample commits[VALUE_SAMPLES_MAX];
+    assert_int_equal(
+        value_samples_decode(r->groups.items->topics.items->offsets.items->samples, commits), 2);
+    assert_true(commits[0].value == 2 && commits[1].value == 1);
+    assert_in_range(r->uptime_ms - commits[0].last_ms, 6000, 6500);
+    assert_in_range(commits[0].first_ms - commits[1].last_ms, 5000, 5500);
+
+    assert_in_range(r->uptime_ms - r->broker->baseline->uptime_ms, 9000, 10200);
+    assert_int_equal(r->broker->baseline->produce_latency.count, 2);
+    assert_int_equal(r->broker->earlier_syncs.count, 10);
+    assert_true(r->broker->earlier_syncs.items[9].log_dirs.items->count >
+                r->broker->earlier_syncs.items[0].log_dirs.items->count);
+    assert_in_range(r->uptime_ms - r->clients->earlier_ms, CLIENT_WINDOW_MS, 8500);
+    assert_in_range(r->clients->earlier_total->records_in, 2, 4);
+    assert_int_equal(r->clients->partitions.items->earlier_records_in,
+                     r->clients->earlier_total->records_in);
+
+    r = ask(&(struct console){.broker = f->broker}, ALL | STATISTICS_CLIENTS);
+    assert_true(!r->has_recent && r->broker->baseline == NULL && r->clients->earlier_total == NULL);
+    assert_int_equal(partition_in(r, "t", 0)->watermark_samples.size, 0);
+    assert_int_equal(r->groups.items->topics.items->offsets.items->samples.size, 0);
+    group_fixture_free(f);
+}
+
+static void test_recent_samples_need_describe(UNUSED void **state)
+{
+    struct one_broker *b =
+        one_broker_new(1, (const char *[]){AUTHORIZER, "super.users=User:ANONYMOUS", NULL});
+    struct raw_conn *admin = raw_conn_new(b);
+    raw_conn_create_topic(admin, "secret", NULL);
+    produce_one(admin, "secret", 0);
+    produce_one(admin, "t", 0);
+    commit_range(admin, "g", "secret", 0, 1, 5);
+    commit_range(admin, "g", "t", 0, 1, 7);
+    commit_range(admin, "hidden", "t", 0, 1, 9);
+    const struct describe_statistics_response *r = ask_for_samples(b, "alice");
+    assert_true(r->topics.count == 0 && r->groups.count == 0);
+    assert_true(r->broker == NULL && r->clients == NULL);
+
+    allow_alice(admin, ACL_DESCRIBE, ACL_TOPIC, "t");
+    allow_alice(admin, ACL_DESCRIBE, ACL_GROUP, "g");
+    allow_alice(admin, ACL_DESCRIBE, ACL_CLUSTER, "kafka-cluster");
+    r = ask_for_samples(b, "alice");
+    assert_string_equal(groups_in(r), "g all t-0=7; hidden denied");
+    assert_string_equal(values_of(r->groups.items->topics.items->offsets.items->samples), "7");
+    assert_true(partition_count(r) == 1 && r->clients->partitions.count == 1);
+    assert_string_equal(values_of(partition_in(r, "t", 0)->watermark_samples), "1 0");
+    raw_conn_free(admin);
+    one_broker_free(b);
+}
+
+static void test_a_new_leader_and_a_restarted_node_claim_no_past(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "a");
+    brokers_produce(t, "a", 2);
+    int32_t old = brokers_leader(t, "a");
+    assert_true(ask_for_samples(brokers_get(t, old), NULL)->broker->has_started_calmly);
+    brokers_run(t, 20000);
+    brokers_stop(t, old);
+    brokers_run(t, 5000);
+    const struct describe_statistics_response *r =
+        ask_for_samples(brokers_get(t, brokers_leader(t, "a")), NULL);
+    struct value_sample samples[VALUE_SAMPLES_MAX];
+    assert_int_equal(value_samples_decode(partition_in(r, "a", 0)->watermark_samples, samples), 1);
+    assert_in_range(r->uptime_ms - samples->last_ms, 0, 15000);
+    brokers_start(t, old);
+    r = ask_for_samples(brokers_get(t, old), NULL);
+    assert_false(r->broker->has_started_calmly); /* Its last start was only seconds ago. */
+    assert_int_equal(partition_in(r, "a", 0)->watermark_samples.size, 0);
     three_brokers_free(t);
 }
 
@@ -773,6 +893,9 @@ TEST_MAIN()
         cmocka_unit_test(test_console_fetches_are_not_consumer_traffic),
         cmocka_unit_test(test_follower_lag),
         cmocka_unit_test(test_leader_change_and_restart),
+        cmocka_unit_test(test_recent_samples),
+        cmocka_unit_test(test_recent_samples_need_describe),
+        cmocka_unit_test(test_a_new_leader_and_a_restarted_node_claim_no_past),
         cmocka_unit_test(test_slow_loop_and_disk),
         cmocka_unit_test(test_the_first_request_learns_of_recent_pauses),
         SLOW_TEST(cmocka_unit_test(test_full_and_failed_directories)),

@@ -238,11 +238,41 @@ void api_acknowledge_losses(struct request *request)
     request_respond(request, response);
 }
 
+static bool is_start(const struct history_stored_event *event, UNUSED const void *ctx)
+{
+    return event->kind == HISTORY_NODE_STARTED;
+}
+
+/* `ctx` is the event of this process's start. */
+static bool is_recent_start_or_crash(const struct history_stored_event *event, const void *ctx)
+{
+    enum { RECENT_MS = 300000 };
+    const struct history_stored_event *start = ctx;
+    return (event->kind == HISTORY_NODE_STARTED || event->kind == HISTORY_NODE_CRASHED) &&
+           event->sequence < start->sequence && start->time_ms - event->time_ms < RECENT_MS;
+}
+
+/* A node that has run for two seconds may be in a crash loop, unless its history says otherwise. */
+static bool has_started_calmly(const struct api_context *api, const struct node_history *history)
+{
+    enum { YOUNG_MS = 60000 };
+    if (env_now_ms(api->env) - api->statistics.started_ms >= YOUNG_MS ||
+        history->phase != NODE_HISTORY_OPEN) {
+        return false;
+    }
+    const struct event_store *store = history->store;
+    const struct history_stored_event *start =
+        event_store_find(store, HISTORY_CLASS_NODES, is_start, NULL);
+    return start != NULL &&
+           event_store_find(store, HISTORY_CLASS_NODES, is_recent_start_or_crash, start) == NULL;
+}
+
 void api_history_fill_statistics(struct request *request,
                                  struct describe_statistics_response_broker *out)
 {
     const struct node_history *history = node_history_of(request->api->env);
     out->history_sequence = history->store->last_sequence;
+    out->has_started_calmly = has_started_calmly(request->api, history);
     if (node_history_loss_count(history) == 0) {
         return;
     }

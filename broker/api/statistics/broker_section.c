@@ -14,7 +14,6 @@
 #include "broker/config/broker_config.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/repair/damage.h"
-#include "broker/metrics/counters.h"
 #include "broker/metrics/loop_profile.h"
 #include "broker/metrics/failure_table.h"
 #include "broker/quorum/quorum.h"
@@ -26,10 +25,6 @@
 #include "common/wire/messages/describe_statistics.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
-
-/* The handlers of these APIs wait for no disk, no other node and no other client. */
-static const int16_t immediate_apis[] = {WIRE_METADATA, WIRE_FIND_COORDINATOR, WIRE_HEARTBEAT,
-                                         WIRE_API_VERSIONS, WIRE_DESCRIBE_CLUSTER};
 
 static void arm_probe(struct api_context *api)
 {
@@ -49,6 +44,7 @@ static void on_probe(struct env_timer *timer)
             (struct loop_pause){env_now_ms(api->env), delay_ms};
     }
     node_series_sample(api);
+    node_readings_take(api);
     if (probe->is_permanent || env_now_ms(api->env) < probe->stop_ms) {
         arm_probe(api);
     }
@@ -76,43 +72,8 @@ void api_statistics_record_pauses(struct api_context *api)
 void api_statistics_stop(struct api_context *api)
 {
     env_timer_cancel(api->env, &api->statistics.probe.timer);
+    node_readings_free(&api->statistics.readings);
     acks_one_topics_free(&api->statistics.acks_one_topics);
-}
-
-static struct describe_statistics_response_histogram
-copy_histogram(struct request *request, const struct histogram *histogram)
-{
-    struct describe_statistics_response_histogram out = {.count = histogram->count,
-                                                         .sum_us = histogram->sum_us};
-    int32_t count = HISTOGRAM_BOUNDS + 1;
-    while (count > 0 && histogram->buckets[count - 1] == 0) {
-        count--;
-    }
-    API_ARRAY(request, out.buckets, count);
-    for (int32_t i = 0; i < count; i++) {
-        out.buckets.items[i] = histogram->buckets[i];
-    }
-    return out;
-}
-
-static void fill_latencies(struct request *request, struct describe_statistics_response_broker *out)
-{
-    const struct api_context *api = request->api;
-    struct histogram immediate = {0};
-    for (size_t i = 0; i < ARRAY_LENGTH(immediate_apis); i++) {
-        histogram_merge(
-            &immediate,
-            &counters_of_request(api->counters, immediate_apis[i])->phases[REQUEST_PHASE_TOTAL].all,
-            1);
-    }
-    out->bucket_bounds_us.items =
-        arena_dup(&request->arena, histogram_bounds_us, sizeof histogram_bounds_us);
-    out->bucket_bounds_us.count = HISTOGRAM_BOUNDS;
-    out->produce_latency = copy_histogram(
-        request,
-        &counters_of_request(api->counters, WIRE_PRODUCE)->phases[REQUEST_PHASE_TOTAL].all);
-    out->request_latency = copy_histogram(request, &immediate);
-    out->loop_latency = copy_histogram(request, &api->statistics.probe.delays);
 }
 
 static void fill_pauses(struct request *request, struct describe_statistics_response_broker *out)
@@ -203,7 +164,6 @@ static void fill_log_dir(struct request *request, struct log_dir *dir,
     out->is_full = log_dir_full(dir);
     out->is_hung = replicas_dir_is_hung(request->api->replicas, dir);
     out->is_cordoned = api_dir_is_cordoned(request->api, dir);
-    out->sync_latency = copy_histogram(request, log_dir_sync_durations(dir));
     out->pending_io_ms = log_dir_pending_io_ms(dir);
     out->damage_events = damage.found + damage.repaired + damage.skipped;
     if (request->api->tier != NULL) {
@@ -291,7 +251,6 @@ void statistics_begin_broker(struct statistics_call *call)
     out->version = wire_str(version_string());
     out->numbers = api->render_numbers(request, -1);
     fill_restart_settings(request, out);
-    fill_latencies(request, out);
     fill_pauses(request, out);
     api_history_fill_statistics(request, out);
     fill_conditions(request, out);
@@ -312,6 +271,7 @@ void statistics_begin_broker(struct statistics_call *call)
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);
         out->log_dirs.items[i].numbers = api->render_numbers(request, i);
     }
+    node_readings_describe(request, call->response->has_recent, out);
     out->remote_storage = api->tier != NULL ? describe_remote_storage(call) : NULL;
     call->response->broker = out;
 }

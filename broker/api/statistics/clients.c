@@ -15,6 +15,7 @@ struct client_listing {
     const struct client_table *table;
     int64_t started_ms; /* The time at which uptime_ms is 0. */
     int64_t since_ms;   /* An uptime. */
+    bool has_earlier;
 };
 
 /* Returns the next entry that has changed, or NULL. */
@@ -39,6 +40,13 @@ static struct describe_statistics_response_client_counters counters_of(struct cl
                                                                  .throttle_ms = from.throttle_ms,
                                                                  .connections_opened =
                                                                      from.connections_opened};
+}
+
+static struct describe_statistics_response_client_counters *
+earlier_counters_of(const struct client_listing *r, struct client_counters from)
+{
+    struct describe_statistics_response_client_counters out = counters_of(from);
+    return r->has_earlier ? arena_dup(&r->request->arena, &out, sizeof out) : NULL;
 }
 
 static struct wire_str copy_text(const struct client_listing *r, const char *text)
@@ -78,6 +86,7 @@ static void add_clients(const struct client_listing *r,
             .user_groups = copy_text(r, c->user_groups),
             .connections = c->connections,
             .counters = counters_of(c->counters),
+            .earlier_counters = earlier_counters_of(r, c->earlier[0]),
             .last_error = c->error,
             .last_error_api_key = c->error_api_key,
             .last_error_ms = c->error == KAFKA_NONE ? 0 : c->error_ms - r->started_ms};
@@ -96,6 +105,8 @@ static void add_partitions(const struct client_listing *r,
             !api_is_allowed(r->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
             continue;
         }
+        const struct client_transfer earlier =
+            r->has_earlier ? p->earlier[0] : (struct client_transfer){0};
         *API_APPEND(r->request, out->partitions) =
             (struct describe_statistics_response_client_partition){
                 .slot = p->base.slot,
@@ -110,7 +121,11 @@ static void add_partitions(const struct client_listing *r,
                 .bytes_out = p->counters.bytes_out,
                 .records_in = p->counters.records_in,
                 .records_out = p->counters.records_out,
-                .next_offset = p->counters.next_offset};
+                .next_offset = p->counters.next_offset,
+                .earlier_bytes_in = earlier.bytes_in,
+                .earlier_bytes_out = earlier.bytes_out,
+                .earlier_records_in = earlier.records_in,
+                .earlier_records_out = earlier.records_out};
     }
 }
 
@@ -123,11 +138,16 @@ void statistics_begin_clients(struct statistics_call *call)
         return;
     }
     struct client_listing report = {request, request->api->clients,
-                                    request->api->statistics.started_ms, body->clients_since_ms};
+                                    request->api->statistics.started_ms, body->clients_since_ms,
+                                    call->response->has_recent};
     struct describe_statistics_response_client_section *out =
         arena_alloc(&request->arena, sizeof *out);
     out->uptime_ms = env_now_ms(request->api->env) - report.started_ms;
     out->total = counters_of(client_table_total(report.table));
+    if (report.has_earlier) {
+        out->earlier_ms = MAX(report.table->earlier_ms[0] - report.started_ms, 0);
+        out->earlier_total = earlier_counters_of(&report, report.table->earlier_totals[0]);
+    }
     add_clients(&report, out);
     add_partitions(&report, out);
     call->response->clients = out;

@@ -238,6 +238,7 @@ void api_describe_statistics(struct request *request)
     call->cursor = decode_cursor(body->cursor, request->api->statistics.incarnation);
     call->may_describe_cluster =
         api_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    call->response->has_recent = body->recent_ms > 0;
     request->state = call;
     if (!needs_confirmation(call)) {
         request_run_in_slices(request, step);

@@ -36,6 +36,7 @@ void statistics_begin_groups(struct statistics_call *call)
                                          .cursor = &call->cursor.groups,
                                          .response = call->response,
                                          .arena = &call->request->arena,
+                                         .samples = statistics_sample_query(call),
                                          .may_list_groups = call->may_describe_cluster,
                                          .may_describe_group = may_describe_group,
                                          .may_describe_topic = may_describe_topic,

@@ -40,9 +40,10 @@ static struct describe_statistics_response_topic *topic_of(struct statistics_cal
     return out;
 }
 
-static void fill_followers(struct request *request, const struct replica *replica,
+static void fill_followers(struct statistics_call *call, const struct replica *replica,
                            struct describe_statistics_response_partition *out)
 {
+    struct request *request = call->request;
     API_ARRAY(request, out->followers, replica_follower_count(replica));
     for (int32_t i = 0; i < out->followers.count; i++) {
         struct follower_statistics follower = replica_follower_statistics(replica, i);
@@ -54,7 +55,22 @@ static void fill_followers(struct request *request, const struct replica *replic
             .behind_since_ms = follower.lag > 0
                                    ? follower.behind_since_ms - request->api->statistics.started_ms
                                    : -1};
+        if (call->response->has_recent) {
+            out->followers.items[i].slow_seconds = (int16_t)follower.slow_seconds;
+            out->followers.items[i].slow_lag_ms = follower.slow_lag_ms;
+        }
     }
+}
+
+static void fill_samples(struct statistics_call *call, const struct replica *replica,
+                         struct describe_statistics_response_partition *out)
+{
+    const struct sample_query query = statistics_sample_query(call);
+    const struct replica_samples samples = replica_samples(replica, &query);
+    out->watermark_samples = samples.high_watermark;
+    out->bytes_in_samples = samples.bytes_in;
+    out->bytes_out_samples = samples.bytes_out;
+    call->entry_count += samples.high_watermark.size / SAMPLE_BYTES_PER_ENTRY;
 }
 
 static struct describe_statistics_response_remote_log *
@@ -116,7 +132,10 @@ static void fill_log(struct statistics_call *call, const struct replica *replica
     if (log_last_stable_known(log)) {
         out->last_stable_offset = log_last_stable_offset(log, out->high_watermark);
     }
-    fill_followers(call->request, replica, out);
+    fill_followers(call, replica, out);
+    if (statistics.is_leader && call->response->has_recent) {
+        fill_samples(call, replica, out);
+    }
     out->backup = statistics.is_leader ? describe_leader_backup(call, replica) : NULL;
     if (statistics.is_leader && log_configuration(log)->tiered) {
         out->remote_log = describe_remote_log(call, replica);

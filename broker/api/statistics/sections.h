@@ -2,13 +2,12 @@
  * a section, add its bit to common/wire/statistics.h and a row to describe_statistics.c. */
 #pragma once
 
+#include "broker/api/api.h"
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/coordinator/group/mirror_reports.h"
 #include "broker/coordinator/group/offset_confirmation.h"
 #include "broker/tier/tier.h"
 #include "common/wire/messages/describe_statistics.h"
-
-struct api_context;
 
 /* The content of the opaque cursor. */
 struct statistics_cursor {
@@ -46,6 +45,15 @@ bool statistics_step_deliveries(struct statistics_call *call);
 void statistics_begin_clients(struct statistics_call *call);
 void statistics_begin_mirrors(struct statistics_call *call);
 bool statistics_step_mirrors(struct statistics_call *call);
+
+/* Selects the samples that the request has asked for. */
+static inline struct sample_query statistics_sample_query(struct statistics_call *call)
+{
+    const struct describe_statistics_request *body = call->request->body;
+    const struct api_context *api = call->request->api;
+    return (struct sample_query){env_now_ms(api->env), body->recent_ms, api->statistics.started_ms,
+                                 &call->request->arena};
+}
 
 /* These convert a failure of tiered storage. The message may name buckets and hosts, so it is null
  * unless the caller may describe the cluster. */

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/api/statistics/acks_one_topics.h"
+#include "broker/api/statistics/node_readings.h"
 #include "broker/api/statistics/node_series.h"
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
@@ -50,6 +51,7 @@ struct api_statistics {
     struct loop_probe probe;
     struct acks_one_topics acks_one_topics;
     struct node_series series;                /* The probe samples it. */
+    struct node_readings readings;            /* Likewise. */
     const struct condition_state *conditions; /* Indexed by enum node_condition, or NULL. */
     const struct disk_monitor *disks;         /* Indexed like the log directories, or NULL. */
     const struct loop_shares *loop_shares;    /* Of NODE_LOOP_FULL. Set with `conditions`. */

@@ -146,7 +146,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
     struct groups *groups =
         MEM_NEW(struct groups, .env = env, .config = *config, .topics_version = 1);
     groups->creation_version = 1;
-    group_changes_init(&groups->changes);
+    group_changes_init(&groups->changes, env);
     groups->patterns = pattern_matcher_of(env);
     groups->coordinator = (struct coordinator){.env = env,
                                                .machine = &machine,

@@ -60,6 +60,7 @@ struct group_changes {
     struct list deleted;       /* The most recently deleted groups, oldest first. */
     int32_t deleted_count;
     size_t deleted_bytes;
+    struct commit_samples samples;
 };
 
 struct groups {
@@ -293,7 +294,7 @@ void group_free(struct group *group, enum kafka_error error);
 /* Adds the tombstone of a classic or simple group. */
 void group_add_metadata_tombstone(const struct group *group, struct coordinator_batch *batch);
 
-void group_changes_init(struct group_changes *changes);
+void group_changes_init(struct group_changes *changes, const struct env *env);
 void group_changes_free(struct group_changes *changes);
 void group_mark_created(struct group *group);
 /* Records that the group's state, members or assignments may have changed. */

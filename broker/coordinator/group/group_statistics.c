@@ -13,8 +13,11 @@ struct deleted_group {
     char id[];
 };
 
-void group_changes_init(struct group_changes *changes)
+void group_changes_init(struct group_changes *changes, const struct env *env)
 {
+    enum { COMMIT_SAMPLE_BYTES = 3 << 20 };
+    changes->samples.env = env;
+    sample_log_init(&changes->samples.log, COMMIT_SAMPLE_BYTES, VALUE_SAMPLES_WINDOW_MS);
     change_table_init(&changes->table);
     list_init(&changes->deleted);
 }
@@ -35,6 +38,7 @@ void group_changes_free(struct group_changes *changes)
         forget_oldest_deletion(changes);
     }
     change_table_free(&changes->table);
+    sample_log_free(&changes->samples.log);
 }
 
 void groups_invalidate_changes(struct groups *groups)
@@ -46,6 +50,7 @@ void group_mark_created(struct group *group)
 {
     struct change_table *table = &group->shard->service->changes.table;
     group->offsets.changes = table;
+    group->offsets.samples = &group->shard->service->changes.samples;
     group->offsets.change_slot = change_table_add(table, group);
     group->offsets.removed_at = table->clock;
     group_mark_membership_changed(group);
@@ -202,15 +207,20 @@ static void add_offset(struct group_reader *reader, struct describe_statistics_r
     }
     struct describe_statistics_response_group_topic *topic =
         &out->topics.items[out->topics.count - 1];
+    reader->samples.now_ms = env_now_ms(reader->groups->env);
+    struct wire_bytes samples =
+        sample_log_encode(&reader->groups->changes.samples.log, &offset->trail,
+                          offset->value.offset, &reader->samples);
     *PUSH_ITEM(reader->arena, topic->offsets) = (struct describe_statistics_response_offset){
         .partition = offset->partition,
         .committed_offset = offset->value.offset,
         .commit_time_ms = offset->value.commit_timestamp_ms,
         .commit_interval_ms = offset->value.commit_interval_ms,
         .unchanged_ms = offset_unchanged_ms(offset),
+        .samples = samples,
         .is_mirrored = offset->value.is_mirrored &&
                        mirror_reports_has_topic(&reader->groups->mirrors, reader->topic)};
-    reader->entry_count++;
+    reader->entry_count += 1 + samples.size / SAMPLE_BYTES_PER_ENTRY;
 }
 
 /* Adds some of the topic's offsets, from `index` on. */

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "broker/metrics/change_table.h"
+#include "broker/metrics/sample_log.h"
 #include "common/wire/messages/describe_statistics.h"
 
 enum { DELETED_GROUPS_MAX = 1000, DELETED_GROUPS_MAX_BYTES = 256 << 10 };
@@ -16,6 +17,7 @@ struct group_reader {
     struct change_cursor *cursor;
     struct describe_statistics_response *response;
     struct arena *arena; /* Receives everything that the response refers to. */
+    struct sample_query samples;
     bool may_list_groups;
     bool (*may_describe_group)(void *ctx, struct wire_str id);
     bool (*may_describe_topic)(void *ctx, struct wire_str name);

@@ -268,6 +268,16 @@ int32_t offset_unchanged_ms(const struct committed_offset *offset)
     return unchanged_ms >= 0 ? unchanged_ms : is_later ? INT32_MAX : 0;
 }
 
+/* A commit becomes visible some time after it was made, and much later while a shard loads. */
+static void note_commit(struct commit_samples *samples, struct committed_offset *offset,
+                        int64_t timestamp_ms)
+{
+    int64_t now_ms = env_now_ms(samples->env);
+    int64_t age_ms = MAX(env_timestamp_ms(samples->env) - MAX(timestamp_ms, 0), 0);
+    sample_log_note(&samples->log, &offset->trail, offset->has_value ? offset->value.offset : -1,
+                    now_ms - MIN(age_ms, INT32_MAX), now_ms);
+}
+
 /* Takes ownership of `value`, which supersedes `older` and all pending commits before it. */
 static void set_value(struct group_offsets *offsets, struct topic_offsets *topic,
                       struct committed_offset *offset, struct offset_value value,
@@ -282,6 +292,7 @@ static void set_value(struct group_offsets *offsets, struct topic_offsets *topic
                                                  : -1;
     if (!offset->has_value || offset->value.offset != value.offset) {
         offset->advanced_ms = value.commit_timestamp_ms;
+        note_commit(offsets->samples, offset, value.commit_timestamp_ms);
     }
     offset->value = value;
     offset->has_value = true;

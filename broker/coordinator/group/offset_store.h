@@ -6,13 +6,14 @@
  * offset 6, a plain commit writes 150 at 7, and the commit marker follows at 8. The group's offset
  * is 150, since compaction keeps only record 7, and every coordinator must load the same value.
  *
- * Sorted arrays take the place of hash tables, so an offset without metadata costs about 110 bytes.
+ * Sorted arrays take the place of hash tables, so an offset without metadata costs about 130 bytes.
  *
  * Source: KIP-98, KIP-447; Kafka's OffsetMetadataManager. */
 #pragma once
 
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/metrics/change_table.h"
+#include "broker/metrics/sample_log.h"
 #include "common/wire/messages/offset_commit_key.h"
 #include "common/wire/messages/offset_commit_value.h"
 
@@ -38,6 +39,13 @@ struct committed_offset {
     uint64_t visited_by; /* See mark_visited. */
     int64_t changed_at;  /* The change table's clock when `value` was set. */
     int64_t advanced_ms; /* The timestamp of the first commit of the current value.offset. */
+    struct sample_trail trail; /* Of value.offset. */
+};
+
+/* The recent commits of all groups. */
+struct commit_samples {
+    const struct env *env;
+    struct sample_log log;
 };
 
 struct topic_offsets {
@@ -48,12 +56,14 @@ struct topic_offsets {
     char name[];
 };
 
-/* The offsets of one group. Zero the struct, start its charge and set its change slot. */
+/* The offsets of one group. Zero the struct, start its charge, and set its change slot and
+ * `samples`. */
 struct group_offsets {
     struct topic_offsets **topics; /* Sorted by name. */
     int32_t count;
     int32_t change_slot; /* The group's slot in `changes`. */
     struct change_table *changes;
+    struct commit_samples *samples;
     int64_t removed_at; /* The table's clock when the group was created or last lost an offset. */
     struct coordinator_charge charge; /* Includes the commits of open transactions. */
 };

@@ -80,6 +80,8 @@ static void count_append(struct replica *replica, const struct log_append_result
     /* A mirror's first placeholder may cover billions of offsets. */
     int64_t records = replica_is_mirror(replica) ? mirror_count_batches(data, size).records
                                                  : result->last_offset - result->base_offset + 1;
+    replica_note_change(replica, &replica->manager->traffic_samples, &replica->bytes_in_trail,
+                        replica->traffic.bytes_in);
     replica->traffic.bytes_in += (int64_t)size;
     replica->traffic.records_in += records;
     replica_mark_changed(replica);

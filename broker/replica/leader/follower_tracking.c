@@ -73,6 +73,23 @@ int64_t follower_lag_ms(const struct replica *replica, const struct follower *fo
                : 0;
 }
 
+struct lag_record follower_lag_record(const struct replica *replica,
+                                      const struct follower *follower)
+{
+    enum { SECONDS = 15 };
+    struct lag_record record = follower->lag_record;
+    uint32_t second = (uint32_t)(env_now_ms(replica->manager->env) / 1000);
+    uint32_t slow = (uint32_t)record.slow_seconds << MIN(second - record.second, (uint32_t)SECONDS);
+    slow &= (1U << SECONDS) - 1;
+    int64_t worst_ms = slow != 0 ? record.worst_ms : 0;
+    int64_t lag_ms = follower_lag_ms(replica, follower);
+    if (lag_ms >= SLOW_FOLLOWER_LAG_MS && isr_has(replica, follower->id)) {
+        slow |= (1U << MIN((lag_ms - SLOW_FOLLOWER_LAG_MS) / 1000 + 1, SECONDS)) - 1;
+        worst_ms = MAX(worst_ms, MIN(lag_ms, INT32_MAX));
+    }
+    return (struct lag_record){(int32_t)worst_ms, second, (uint16_t)slow};
+}
+
 static void note_if_slow(const struct replica *replica, const struct follower *follower)
 {
     int64_t lag_ms = follower_lag_ms(replica, follower);
@@ -237,6 +254,8 @@ bool replica_advance_high_watermark(struct replica *replica)
     if (end <= replica->high_watermark) {
         return false;
     }
+    replica_note_change(replica, &replica->manager->watermark_samples, &replica->watermark_trail,
+                        replica->high_watermark);
     replica->high_watermark = end;
     replica_mark_changed(replica);
     log_set_high_watermark(replica->log, end);
@@ -255,6 +274,9 @@ void follower_record_fetch(struct replica *replica, struct follower *follower,
     int64_t now = env_now_ms(replica->manager->env);
     int64_t leader_end = log_end(replica->log);
     note_if_slow(replica, follower);
+    if (follower_lag_ms(replica, follower) >= SLOW_FOLLOWER_LAG_MS) {
+        follower->lag_record = follower_lag_record(replica, follower);
+    }
     attach_clock(follower, fetch->fetch_offset >= leader_end ? fetch->clock : NULL);
     if (fetch->fetch_offset >= leader_end) {
         follower->last_caught_up_ms = now;

@@ -18,6 +18,15 @@ enum follower_fault {
     FOLLOWER_UNREACHABLE /* See peer_contact.c. */
 };
 
+/* When a follower in the ISR has lagged by SLOW_FOLLOWER_LAG_MS. One that fetches every four
+ * seconds is caught up after each fetch, so its current lag would let a single poll call it
+ * healthy. */
+struct lag_record {
+    int32_t worst_ms;
+    uint32_t second;       /* The low bits of env_now_ms() / 1000. */
+    uint16_t slow_seconds; /* Bit N stands for N seconds before that one. */
+};
+
 /* The leader's view of a follower in the current leader epoch (Kafka's ReplicaState). */
 struct follower {
     int32_t id;
@@ -37,6 +46,7 @@ struct follower {
     /* The later of last_caught_up_ms and the time at which the log grew beyond `end`.
      * -1 while the follower is at the log end offset. */
     int64_t behind_since_ms;
+    struct lag_record lag_record; /* As of the last fetch that was late. */
     int64_t broker_epoch;
     enum follower_fault fault;
     bool has_free_space;   /* As reported to the running search in disk_full_handoff.c. */
@@ -62,6 +72,9 @@ struct followers {
  * keep_progress=false in a new leader epoch: follower offsets are then unknown, and ISR members
  * count as caught up. */
 void followers_rebuild(struct replica *replica, bool keep_progress);
+/* Returns the follower's record as of now, with its current lag. */
+struct lag_record follower_lag_record(const struct replica *replica,
+                                      const struct follower *follower);
 void followers_free(struct followers *followers);
 /* Returns the leader's state for follower `id`, or NULL if `id` is this broker or is not a
  * replica. */

@@ -572,6 +572,9 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     replication_set_defaults(&manager->config.replication);
     throttle_load_rates(manager);
     change_table_init(&manager->changes);
+    enum { WATERMARK_BYTES = 5 << 20, TRAFFIC_BYTES = 2 << 20, TRAFFIC_WINDOW_MS = 20000 };
+    sample_log_init(&manager->watermark_samples, WATERMARK_BYTES, VALUE_SAMPLES_WINDOW_MS);
+    sample_log_init(&manager->traffic_samples, TRAFFIC_BYTES, TRAFFIC_WINDOW_MS);
     list_init(&manager->removed);
     remote_reads_start(manager);
     list_init(&manager->fetchers);
@@ -690,5 +693,7 @@ void replicas_free(struct replica_manager *manager)
     env_post_cancel(manager->env, &manager->misplaced_post);
     env_post_cancel(manager->env, &manager->closed_post);
     change_table_free(&manager->changes);
+    sample_log_free(&manager->watermark_samples);
+    sample_log_free(&manager->traffic_samples);
     mem_free(manager);
 }

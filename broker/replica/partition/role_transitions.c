@@ -109,6 +109,9 @@ static void begin_leader_epoch(struct replica *replica)
     /* If the leader is the only ISR member, advance the high watermark now, so that clients never
      * see the older value from the offset checkpoint file. */
     (void)replica_advance_high_watermark(replica);
+    sample_trail_start(&replica->watermark_trail, replica->epoch_start_ms);
+    sample_trail_start(&replica->bytes_in_trail, replica->epoch_start_ms);
+    sample_trail_start(&replica->bytes_out_trail, replica->epoch_start_ms);
     env_post(replica->manager->env, &replica->advance_post);
 }
 

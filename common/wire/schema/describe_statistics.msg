@@ -16,6 +16,9 @@ request describe_statistics_request versions 0 flexible 0- key 20001
     topic_ids []uuid 0-  # At most ACTIVITY_NAMES_MAX of each.
     group_ids []string 0-
     first_slot int32 0-  # next_slot of the previous page, or 0.
+  # If positive, the response also has the fields that are marked "Recent", as far back as this and the broker's memory
+  # reach. Their `samples` are encoded as in common/wire/value_samples.h, and their times are values of uptime_ms.
+  recent_ms int32 0- tag 12720 0-
 response describe_statistics_response versions 0 flexible 0- key 20001
   struct client_counters  # The bytes are those of whole requests and responses.
     requests int64 0-
@@ -47,6 +50,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
   brokers_version int64 0-  # DescribeCluster, and the brokers in Metadata
   configs_version int64 0-  # DescribeConfigs
   security_version int64 0-  # DescribeAcls, DescribeClientQuotas, DescribeUserScramCredentials
+  has_recent bool 0- tag 12720 0-  # The request has recent_ms, and the broker knows it. Release 0.13.0 does not.
 
   # Section 1. Null unless it is requested and the caller has DESCRIBE on the cluster.
   broker broker 0- null 0- default null
@@ -145,6 +149,25 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     acks_one_topics []string 0- tag 11220 0-
     # As a leader, this broker answers acks=1 after the commit, except in a topic with acks.one.early.response.
     commits_acks_one bool 0- tag 11221 0-
+    # Recent: the counters about ten seconds ago, or at the start.
+    baseline baseline 0- null 0- tag 12720 0- default null
+      uptime_ms int64 0-
+      bytes_in int64 0-
+      bytes_out int64 0-  # Without the console's own fetches.
+      replication_bytes_in int64 0-
+      replication_bytes_out int64 0-
+      produce_latency histogram 0-
+      request_latency histogram 0-
+      loop_latency histogram 0-
+      sync_latency histogram 0-  # Of all log directories.
+    earlier_syncs []sync_reading 0- tag 12721 0-  # Recent: one for each second since then, oldest first.
+      uptime_ms int64 0-
+      log_dirs []dir_syncs 0-
+        count int64 0-  # These two are those of sync_latency.
+        sum_us int64 0-
+        pending_io_ms int64 0-
+    # In the first minute: the node neither crashed nor started in the five minutes before this start.
+    has_started_calmly bool 0- tag 12722 0-
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.
@@ -177,6 +200,13 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         # The uptime_ms since which the follower has lagged, or -1. The time lag is the latest
         # uptime_ms minus this, so it keeps growing while the partition is not reported again.
         behind_since_ms int64 0-
+        # Recent: bit N is set if the follower was in the ISR, and a second or more behind, N seconds ago.
+        slow_seconds int16 0- tag 12720 0-
+        slow_lag_ms int32 0- tag 12721 0-  # Recent: its largest time lag since it was last free of that.
+      # Recent, since this broker became the leader. The bytes are kept for only 20 seconds.
+      watermark_samples bytes 0- tag 12720 0-
+      bytes_in_samples bytes 0- tag 12721 0-
+      bytes_out_samples bytes 0- tag 12722 0-
       # Null unless is_leader, and the topic has remote.storage.enable. Values are -1 until the
       # broker has read the remote log metadata. Sizes are also -1 without DESCRIBE on the cluster.
       remote_log remote_log 0- null 0- tag 0 0- default null
@@ -236,6 +266,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         # For how long before that commit the offset had this value.
         unchanged_ms int32 0- tag 0 0-
         is_mirrored bool 0- tag 1 0-  # A mirror has committed it, and the topic is still a mirror topic.
+        samples bytes 0- tag 12720 0-  # Recent: the commits that changed the offset.
     # Null if it is unchanged. An age is -1 if the event is unknown.
     activity activity 0- null 0- tag 10830 0- default null
       rebalance_count int64 0-  # Since this broker loaded the group.
@@ -266,6 +297,9 @@ response describe_statistics_response versions 0 flexible 0- key 20001
   clients client_section 0- null 0- default null
     uptime_ms int64 0-  # When the section was filled.
     total client_counters 0-  # All traffic, including that of clients without an entry.
+    # Recent: the time of the fields earlier_*, a few seconds ago, and the total at that time.
+    earlier_ms int64 0- tag 12720 0-
+    earlier_total client_counters 0- null 0- tag 12721 0- default null
     clients []client 0-  # Those that changed at or after clients_since_ms.
       slot int32 0-
       entry_id int64 0-  # Unique in this incarnation.
@@ -288,6 +322,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       reported_ms int64 0- tag 1 0-
       report_expires_ms int64 0- tag 2 0-
       user_groups string 0- tag 3 0-  # From the latest OAuth token, as in "billing, sre". May be abbreviated.
+      earlier_counters client_counters 0- null 0- tag 12720 0- default null
     partitions []client_partition 0-  # Likewise; only of topics that the caller may DESCRIBE.
       slot int32 0-
       entry_id int64 0-
@@ -302,6 +337,10 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       records_in int64 0-
       records_out int64 0-
       next_offset int64 0- tag 0 0-  # The offset after those that the latest Fetch returned, or 0.
+      earlier_bytes_in int64 0- tag 12720 0-
+      earlier_bytes_out int64 0- tag 12721 0-
+      earlier_records_in int64 0- tag 12722 0-
+      earlier_records_out int64 0- tag 12723 0-
 
   # Section 16: what became of the records that this broker has delivered to share groups, if the caller may
   # DESCRIBE the group and the topic. An entry replaces any earlier one with the same slot. It is kept for an

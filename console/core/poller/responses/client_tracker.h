@@ -6,11 +6,11 @@
 #pragma once
 
 #include "common/wire/messages/describe_statistics.h"
+#include "common/wire/statistics.h"
 
 struct model;
 
 enum {
-    CLIENT_WINDOW_MS = 3500,
     CLIENT_TRACKER_CLIENT_SLOTS = 2048,
     CLIENT_TRACKER_PARTITION_SLOTS = 8192,
     /* A client without connections, and a client's idle partition, stay listed for this long. */
