@@ -28,8 +28,6 @@ cd "$(dirname "$0")/.." || exit 1
 BROKERS='1 2 3'
 SPARE=4 # A broker that is no voter, and starts only on request.
 SLOW_FOLLOWER=3
-# The demo measures the traffic before it opens the console. A key skips that wait.
-SAMPLE_S=16 # The console needs this long to judge a slow consumer.
 PROGRAM=build/dev/broker/barnabasd
 WORK=
 PROTOCOL=PLAINTEXT
@@ -372,8 +370,8 @@ print_views() {
     local amounts=size,rec/s,bytes/s
     [ -z "$TIERED" ] || amounts=size,remote,rec/s
     print_view --sample 60 group list --columns group,state,members,rec/s,lag,behind,status
-    print_view --sample 5 topic list --columns "topic,partitions,replicas,$amounts,follower_lag,state"
-    print_view --sample 5 partition list orders --columns topic,part,leader,replicas,ISR,follower_lag,HW,rec/s,state
+    print_view topic list --columns "topic,partitions,replicas,$amounts,follower_lag,state"
+    print_view partition list orders --columns topic,part,leader,replicas,ISR,follower_lag,HW,rec/s,state
     print_view --sample 3 cluster check
     ! is_secure || print_view acl list
     [ -z "$CONNECT" ] || { print_view connector list && print_view schema list; }
@@ -404,9 +402,9 @@ demo() {
     [ -z "$CONNECT" ] || start_connect
     await_steady
     if has_terminal; then
-        # The first frame has real rates, and its events begin after the setup above. The console runs as a background
-        # job because bash defers traps while a foreground command runs.
-        console --sample "$SAMPLE_S" --from 0s <&0 &
+        # The console's events begin after the setup above. It runs as a background job because bash defers traps
+        # while a foreground command runs.
+        console --from 0s <&0 &
         wait "$!"
         return
     fi

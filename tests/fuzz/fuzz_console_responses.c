@@ -12,6 +12,7 @@
 #include "common/wire/messages/consumer_protocol_assignment.h"
 #include "common/wire/messages/list_offsets.h"
 #include "common/wire/statistics.h"
+#include "common/wire/value_samples.h"
 #include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
 #include "console/core/recording/codec.h"
@@ -87,7 +88,7 @@ static const struct sample {
      "voter_ids ",
      .numbers = {1, 2}},
     {" controller_id endpoint_type is_in_sync is_leader has_all_offsets reports_pauses "
-     "reports_client_failures "
+     "reports_client_failures has_recent slow_seconds "
      "incarnation member_count connections entry_id client_entry_id config_source ",
      .numbers = {1, 1}},
     {" partition partition_index partitions slot client_slot ", .numbers = {0, 1}},
@@ -170,6 +171,13 @@ static struct wire_records make_records(struct arena *arena)
     return (struct wire_records){arena_dup(arena, out.data, out.size), (int32_t)out.size, NULL};
 }
 
+static struct wire_bytes make_samples(struct arena *arena)
+{
+    static const struct value_sample recent[] = {
+        {57000, 58500, 5}, {41000, 41000, 3}, {20000, 35000, 2}, {1000, 1000, 0}};
+    return value_samples_encode(recent, ARRAY_LENGTH(recent), arena);
+}
+
 static void fill_struct(struct wire_value v, int index, struct arena *arena);
 
 static void fill_value(struct wire_value v, const char *parent, int index, struct arena *arena)
@@ -187,8 +195,10 @@ static void fill_value(struct wire_value v, const char *parent, int index, struc
         break;
     case WIRE_KIND_BYTES:
         *(struct wire_bytes *)v.at =
-            message_edits_embed(&(struct message_editor){.arena = arena},
-                                &wire_consumer_protocol_assignment, "t0", index, 0);
+            ends_with(v.field->name, "samples")
+                ? make_samples(arena)
+                : message_edits_embed(&(struct message_editor){.arena = arena},
+                                      &wire_consumer_protocol_assignment, "t0", index, 0);
         break;
     case WIRE_KIND_RECORDS:
         *(struct wire_records *)v.at = make_records(arena);
@@ -503,6 +513,7 @@ static void run_polls(int flags)
     ASSERT(session_start_poller(&session, &(struct target){.bootstrap = "t0:1"}, POLL_STAGE_MS,
                                 POLL_REQUEST_MS, &text) == ERR_NONE);
     poll_set_interval(session.poll, INTERVAL_MS);
+    poll_read_recent_samples(session.poll);
     poll_set_scope(session.poll, &scope);
     session_run(&session);
     ASSERT(wire_in_left(&rules) > 0 ||

@@ -112,8 +112,9 @@ const struct parameter options_general[] = {
      STORED_IN(struct options, list.has_details)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "
-     "15 to 30, or 80 for group check; 0 does not wait). Lists measure rates only if it is given, "
-     "and the console then measures them before it opens",
+     "15 to 30, or 80 for group check; 0 does not wait). Barnabas brokers remember enough to "
+     "answer at once. On Apache Kafka, lists measure rates only if it is given, and the console "
+     "then measures them before it opens",
      STORED_IN(struct options, sample_ms), .parse = parse_sample, .is_general = true,
      .position = 740},
     {"dry-run", 0, nullptr,

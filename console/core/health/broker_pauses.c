@@ -53,6 +53,16 @@ int64_t broker_pauses_sum_since(const struct model_broker *b, int64_t since_ms)
         !pause->is_outage && pause->ended_ms - pause->length_ms > since_ms ? pause->length_ms : 0);
 }
 
+int64_t broker_pauses_last_ms(const struct model_broker *b, int64_t length_ms)
+{
+    const struct broker_pauses *p = broker_pauses_of(b);
+    int64_t ended_ms = 0;
+    FOR_EACH(pause, p->items, MIN(p->count, PAUSE_MAX_COUNT)) {
+        ended_ms = pause->length_ms >= length_ms ? MAX(ended_ms, pause->ended_ms) : ended_ms;
+    }
+    return ended_ms;
+}
+
 static int count_crashes(const struct broker_pauses *p, int64_t until_ms)
 {
     return ARRAY_SUM(int, pause, p->items, MIN(p->count, PAUSE_MAX_COUNT),
@@ -172,7 +182,11 @@ static int64_t known_ms_of(const struct model *m, const struct model_broker *b)
 
 bool broker_pauses_need_samples(const struct model *m, const struct model_broker *b)
 {
-    return known_ms_of(m, b) < (summarize(m, b).is_recent ? PAUSE_WINDOW_MS : PAUSE_QUIET_MS);
+    struct summary sum = summarize(m, b);
+    if (broker_pauses_of(b)->has_started_calmly && sum.weighted_ms < ISR_PAUSE_MS) {
+        return false;
+    }
+    return known_ms_of(m, b) < (sum.is_recent ? PAUSE_WINDOW_MS : PAUSE_QUIET_MS);
 }
 
 bool broker_pauses_are_suspicious(const struct model *m, const struct model_broker *b)

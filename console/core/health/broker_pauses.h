@@ -23,12 +23,14 @@ struct broker_pause *broker_pauses_add(struct broker_pauses *p, int64_t ended_ms
                                        int64_t length_ms);
 /* Returns the total length of the pauses that began after `since_ms`, without outages. */
 int64_t broker_pauses_sum_since(const struct model_broker *b, int64_t since_ms);
+/* Returns the end of the last pause of at least `length_ms`, or 0. */
+int64_t broker_pauses_last_ms(const struct model_broker *b, int64_t length_ms);
 /* Notes an outage, and sets paused_ms and crash_count of the broker's status. Call this once in
  * each poll. */
 void broker_pauses_update(struct model *draft, struct model_broker *b);
 
 /* Returns true until the broker has been seen to run for PAUSE_QUIET_MS, or a whole window is
- * known. */
+ * known. A broker that has just started calmly, and has hardly paused, needs neither. */
 bool broker_pauses_need_samples(const struct model *m, const struct model_broker *b);
 /* Returns true if the pauses of a partial window may well amount to a warning in a whole one. */
 bool broker_pauses_are_suspicious(const struct model *m, const struct model_broker *b);

@@ -3,6 +3,7 @@
 #include "console/core/health/blocked_writes.h"
 #include "console/core/health/broker_pauses.h"
 #include "console/core/health/broker_restart.h"
+#include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/snapshot/throughput.h"
@@ -21,6 +22,7 @@ enum {
     FIRST_STEP_MS = 500,
     REPLICA_HOLD_MS = 2 * MAX_LEVEL_MS, /* A warning takes as long to end. */
     EXPIRY_MS = 30000,
+    PAST_SECONDS = 15, /* The bits of past_follower_lag.slow_seconds. */
     /* A broker that is frozen while the console connects looks unresponsive at first. */
     CONNECT_GRACE_MS = 3000
 };
@@ -132,6 +134,60 @@ static void find_worst_replicas(const struct model *m, const struct model *previ
             if (lag_ms > worst[b - m->brokers].lag_ms) {
                 worst[b - m->brokers] = (struct worst_replica){p, lag_ms};
             }
+        }
+    }
+}
+
+/* The replicas of one follower together. */
+struct past_slowness {
+    const struct model_partition *worst;
+    int64_t lag_ms;
+    unsigned slow_seconds;
+};
+
+static void add_past_lag(struct model *draft, const struct past_follower_lag *lag,
+                         struct past_slowness *by_broker)
+{
+    struct model_partition *p = model_find_partition(draft, lag->topic, lag->partition);
+    struct model_replica *r = p != NULL ? model_find_replica(p, lag->follower) : NULL;
+    struct model_broker *b = model_find_broker(draft, lag->follower);
+    const struct model_broker *leader = p != NULL ? model_find_broker(draft, p->leader) : NULL;
+    if (r == NULL || b == NULL || leader == NULL || !r->in_sync || b == leader) {
+        return;
+    }
+    /* A pause of either broker, or the follower's restart, explains the lag until just after it. */
+    struct broker_status *s = broker_status_set(draft, b);
+    int64_t paused_ms = MAX(broker_pauses_last_ms(leader, SLOW_FOLLOWER_MS / 2),
+                            broker_pauses_last_ms(b, SLOW_FOLLOWER_MS / 2));
+    int64_t seconds = (lag->read_ms - MAX(paused_ms, s->started_ms) - MAX_STEP_MS) / 1000;
+    unsigned slow = lag->slow_seconds & ((1u << MAX(0, MIN(seconds, PAST_SECONDS))) - 1);
+    if (slow == 0) {
+        return;
+    }
+    struct model_replica_progress *progress = model_set_replica_progress(draft, r);
+    progress->behind_ms = lag->read_ms - (int64_t)__builtin_ctz(slow) * 1000;
+    progress->behind_leader = p->leader;
+    s->behind_ms = MAX(s->behind_ms, progress->behind_ms);
+    struct past_slowness *sum = &by_broker[b - draft->brokers];
+    sum->slow_seconds |= slow;
+    sum->worst = lag->lag_ms > sum->lag_ms ? p : sum->worst;
+    sum->lag_ms = MAX(sum->lag_ms, lag->lag_ms);
+}
+
+void broker_add_past_lags(struct model *draft, const struct past_follower_lag *lags, int count)
+{
+    AUTO_FREE struct past_slowness *sums = mem_array((size_t)draft->broker_count + 1, sizeof *sums);
+    FOR_EACH(lag, lags, count) {
+        add_past_lag(draft, lag, sums);
+    }
+    for (int i = 0; i < draft->broker_count; i++) {
+        struct broker_status *s = broker_status_set(draft, &draft->brokers[i]);
+        for (int second = PAST_SECONDS - 1; sums[i].worst != NULL && second >= 0; second--) {
+            int64_t lag_ms = (sums[i].slow_seconds >> second & 1) != 0 ? sums[i].lag_ms : 0;
+            measure(&s->slowness[SLOW_FOLLOWER], lag_ms, SLOW_FOLLOWER_MS,
+                    draft->taken_ms - (int64_t)second * 1000);
+            s->slow_topic = sums[i].worst->topic->name;
+            s->slow_partition = sums[i].worst->partition;
         }
     }
 }

@@ -6,6 +6,19 @@
 
 enum { SLOW_FOLLOWER_MS = 1000 }; /* The time lag from which a follower is slow. */
 
+/* What a leader remembers of a follower in its ISR. */
+struct past_follower_lag {
+    const char *topic;
+    int32_t partition;
+    int32_t follower;
+    int64_t read_ms;
+    uint16_t slow_seconds; /* Bit N is set if the follower was slow N seconds before read_ms. */
+    int32_t lag_ms;        /* The largest. */
+};
+
+/* Adds the measurements of followers that the polls before the first one would have made. */
+void broker_add_past_lags(struct model *draft, const struct past_follower_lag *lags, int count);
+
 /* These add a measurement taken at `now_ms`. `dir` must be owned by the snapshot. */
 void broker_add_response_time(struct model *draft, struct model_broker *b, int64_t response_us,
                               int64_t now_ms);

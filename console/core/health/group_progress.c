@@ -114,6 +114,12 @@ static struct commit_history begin_history(const struct model_offset *o, int64_t
         h.waiting_since_ms = h.lag_since_ms = at_ms;
         h.unseen_commit_ms = h.commit_ms;
     }
+    /* A consumer's first commit shows that it keeps up, like any other that leaves no old record.
+     * A record's own timestamp is no proof, because the producer's clock may be ahead. */
+    if (o->lag > 0 && h.commit_ms != 0 && at_ms - h.commit_ms < GROUP_MIN_OBSERVED_MS &&
+        model_known(o->lag_ms) && !o->lag_read && o->lag_ms < at_ms - h.commit_ms + CURRENT_MS) {
+        h.caught_up_ms = h.commit_ms;
+    }
     return h;
 }
 
@@ -733,7 +739,8 @@ static enum model_progress evaluate_uncommitted(struct model *draft, const struc
         }
     }
     excuse_wait(&h, &(struct step){.group = g, .offset = o, .now_ms = g->offsets_read_ms});
-    o->history = arena_dup(&draft->arena, &h, sizeof h);
+    o->history = o->history != NULL ? o->history : arena_alloc(&draft->arena, sizeof h);
+    *o->history = h;
     bool stays_stalled = h.has_stalled && (h.waiting_since_ms != 0 || o->is_restoring);
     return stays_stalled || (has_observed_fetches(draft, g) && outlasts_restarts(g, o)) ||
                    waiting_ms_of(o, g->offsets_read_ms) >= stall_limit_ms(g, &h)
@@ -869,11 +876,9 @@ static void find_longest_wait(struct model_group *g)
     }
 }
 
-void group_progress_update(struct model *draft, struct model_group *g,
-                           const struct model_group *previous)
+static void evaluate_offsets(struct model *draft, struct model_group *g,
+                             const struct model_group *previous)
 {
-    update_histories(draft, g, previous);
-    group_restore_update(draft, g, previous);
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         o->progress = is_sampled(o)          ? evaluate(g, o)
                       : is_uncommitted(g, o) ? evaluate_uncommitted(draft, g, o, previous)
@@ -886,6 +891,33 @@ void group_progress_update(struct model *draft, struct model_group *g,
             o->write_milli = write_milli_of(o, g->offsets_read_ms);
         }
     }
+}
+
+void group_progress_evaluate_offsets(struct model *draft, struct model_group *g,
+                                     const struct model_group *previous)
+{
+    update_histories(draft, g, previous);
+    evaluate_offsets(draft, g, previous);
+}
+
+int64_t group_progress_observed_ms(const struct model_group *g)
+{
+    int64_t observed_ms = INT64_MAX;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (is_sampled(o) && o->lag > 0) {
+            observed_ms = MIN(observed_ms,
+                              o->history == NULL ? 0 : g->offsets_read_ms - o->history->first_ms);
+        }
+    }
+    return observed_ms;
+}
+
+void group_progress_update(struct model *draft, struct model_group *g,
+                           const struct model_group *previous)
+{
+    update_histories(draft, g, previous);
+    group_restore_update(draft, g, previous);
+    evaluate_offsets(draft, g, previous);
     excuse_busy_members(g);
     member_load_update_trends(draft, g);
     if (group_type_of(g)->has_share_state) {

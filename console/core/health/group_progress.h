@@ -22,6 +22,11 @@ void group_progress_update_positions(struct model_group *g, const struct model_g
  * current. `previous` is the same group in the previous snapshot, or NULL. */
 void group_progress_update(struct model *draft, struct model_group *g,
                            const struct model_group *previous);
+/* The part of group_progress_update() on which later samples depend. It serves a past sample. */
+void group_progress_evaluate_offsets(struct model *draft, struct model_group *g,
+                                     const struct model_group *previous);
+/* Returns for how long the partitions with lag have all been observed, or INT64_MAX if none has. */
+int64_t group_progress_observed_ms(const struct model_group *g);
 /* Returns true if a partition is stalled although its consumer has been replaced repeatedly. */
 bool group_progress_outlasts_restarts(const struct model_group *g);
 /* Returns true if a partition without a commit will be stalled unless the next seconds excuse it.

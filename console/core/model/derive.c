@@ -100,6 +100,19 @@ void model_update_lag(const struct model *draft, struct model_group *g)
     derive_group(draft, g);
 }
 
+void model_set_time_lag(struct model_offset *o, int64_t passed_ms, int64_t now_ms)
+{
+    if (!model_known(o->committed) || !model_known(o->lag) || o->lag == 0) {
+        o->lag_ms = o->lag == 0 ? 0 : MODEL_UNKNOWN;
+        o->lag_read = false;
+        return;
+    }
+    int64_t record_ms = model_backlog_of(o)->record_ms;
+    o->lag_read = !model_known(passed_ms) && model_known(record_ms);
+    int64_t was_ms = o->lag_read ? record_ms : passed_ms;
+    o->lag_ms = was_ms > now_ms ? 0 : model_known(was_ms) ? now_ms - was_ms : MODEL_UNKNOWN;
+}
+
 static bool leads_replicated_partition(const struct model *m, int32_t broker)
 {
     FOR_EACH_PARTITION(p, m) {

@@ -14,3 +14,6 @@ void model_update_lag(const struct model *draft, struct model_group *g);
 /* Makes the cluster snapshot immutable so that it can be shared. Calls model_derive() first if
  * necessary. */
 void model_freeze(struct model *draft);
+/* Sets the time lag of `o` as of `now_ms`. `passed_ms` is when the high watermark passed its
+ * position, or MODEL_UNKNOWN. */
+void model_set_time_lag(struct model_offset *o, int64_t passed_ms, int64_t now_ms);

@@ -15,7 +15,9 @@
 #include "console/core/health/group_judge.h"
 #include "console/core/health/group_progress.h"
 #include "console/core/health/health.h"
+#include "console/core/model/backfill.h"
 #include "console/core/model/change_events.h"
+#include "console/core/model/derive.h"
 #include "console/core/model/observed_activity.h"
 #include "console/core/model/uncommitted_fetches.h"
 #include "console/core/prediction/leader_traffic.h"
@@ -64,6 +66,8 @@ struct entry {
 struct trends {
     struct entry *entries;
     const struct model *last; /* A reference to the previous cluster snapshot, or NULL. */
+    const struct backfill *backfill; /* Set during trends_update_with_samples(). */
+    int64_t began_ms;                /* The first poll, or the first step of the backfill. */
     int64_t spark_ms;
     int64_t rates_since_ms; /* See model.rate_window_ms. */
     int64_t overloads_checked_ms;
@@ -314,8 +318,7 @@ struct counter {
 };
 
 /* Returns the counter's rate in thousandths per second, and sets *series to its samples or NULL. */
-static int64_t update_counter(struct trends *h, const struct model *m,
-                              const struct model_partition *p, struct counter c,
+static int64_t update_counter(struct trends *h, const struct model_partition *p, struct counter c,
                               struct time_series **series)
 {
     struct time_series temporary = {0};
@@ -328,7 +331,7 @@ static int64_t update_counter(struct trends *h, const struct model *m,
         /* Idle samples are not stored. Without one at the start of the window, a single record
          * would count as if it arrived in every poll. */
         int64_t idle_ms = p->sampled_ms - MODEL_RATE_WINDOW_MS;
-        idle_ms = MAX(idle_ms, m->first_ms);
+        idle_ms = MAX(idle_ms, h->began_ms);
         add_monotonic(h, t, MIN(idle_ms, c.before_ms), c.before);
     }
     if (c.before_ms != 0) {
@@ -340,8 +343,8 @@ static int64_t update_counter(struct trends *h, const struct model *m,
     return rate_milli;
 }
 
-static int64_t byte_rate_of(struct trends *h, const struct model *m,
-                            const struct model_partition *p, struct counter c, int64_t last_rate)
+static int64_t byte_rate_of(struct trends *h, const struct model_partition *p, struct counter c,
+                            int64_t last_rate)
 {
     struct time_series *series;
     if (!model_partition_is_reported(p) || !model_known(c.value) || !model_known(c.before)) {
@@ -351,7 +354,7 @@ static int64_t byte_rate_of(struct trends *h, const struct model *m,
         return 0;
     }
     c.was_idle = last_rate == 0;
-    int64_t rate_milli = update_counter(h, m, p, c, &series);
+    int64_t rate_milli = update_counter(h, p, c, &series);
     return model_known(rate_milli) ? (rate_milli + 999) / 1000 : rate_milli;
 }
 
@@ -378,8 +381,8 @@ static void update_rates(struct trends *h, const struct model *m, struct model_p
         before->rate_milli <= 0) {
         p->rate_milli = 0;
     } else {
-        p->rate_milli = update_counter(h, m, p, committed, &watermarks);
-        p->rate_milli = has_ends ? update_counter(h, m, p, written, &ends) : p->rate_milli;
+        p->rate_milli = update_counter(h, p, committed, &watermarks);
+        p->rate_milli = has_ends ? update_counter(h, p, written, &ends) : p->rate_milli;
     }
     if (watermarks != NULL) {
         update_record_size(h, m, p, CONTAINER_OF(watermarks, struct entry, series));
@@ -392,8 +395,8 @@ static void update_rates(struct trends *h, const struct model *m, struct model_p
     int64_t before_ms = same_leader ? before->sampled_ms : 0;
     struct counter in = {KIND_BYTES_IN, before_ms, before->bytes_in, false, p->bytes_in};
     struct counter out = {KIND_BYTES_OUT, before_ms, before->bytes_out, false, p->bytes_out};
-    p->bytes_in_per_s = byte_rate_of(h, m, p, in, before->bytes_in_per_s);
-    p->bytes_out_per_s = byte_rate_of(h, m, p, out, before->bytes_out_per_s);
+    p->bytes_in_per_s = byte_rate_of(h, p, in, before->bytes_in_per_s);
+    p->bytes_out_per_s = byte_rate_of(h, p, out, before->bytes_out_per_s);
 }
 
 /* Returns the samples of the leader's log end, from which the followers' time lag is estimated.
@@ -462,6 +465,79 @@ static bool is_idle(const struct model_partition *p, const struct model_partitio
     return idle;
 }
 
+/* Gives the partition its rates, and stores those of the steps. Returns the time from which they
+ * are known, or INT64_MAX. */
+static int64_t backfill_rates(struct trends *h, const struct model *m, struct model_partition *p,
+                              struct step_values *rates)
+{
+    const struct backfill *b = h->backfill;
+    const struct past_object *past = recent_samples_find_partition(b->samples, p);
+    backfill_clear_values(b, rates);
+    if (past == NULL || !name_fits_key(p->topic->name)) {
+        return INT64_MAX;
+    }
+    bool is_idle = MAX(past_values_changed_ms(past->offsets),
+                       past_values_changed_ms(past->bytes_out)) <= b->at_ms[0];
+    UNINITIALIZED struct past_partition steps[2];
+    const struct model_partition *before = NULL;
+    for (int i = 0; i < b->step_count; i++) {
+        struct past_partition *step = &steps[before == &steps[0].partition];
+        if (is_idle && i + 1 < b->step_count) {
+            rates->at[i] = 0;
+        } else if (backfill_partition(b, p, past, i, step)) {
+            if (before != NULL) {
+                update_rates(h, m, &step->partition, before);
+            }
+            rates->at[i] = is_idle ? 0 : step->partition.rate_milli;
+            before = &step->partition;
+        }
+    }
+    if (before != NULL) {
+        update_rates(h, m, p, before);
+    }
+    if (!is_idle) {
+        backfill_sparkline(b, &p->recent_rates, rates);
+    }
+    return past_values_since_ms(past->offsets);
+}
+
+static void backfill_topics(struct trends *h, struct model *draft)
+{
+    const struct backfill *b = h->backfill;
+    /* The sums of the brokers, and after them that of the cluster. */
+    AUTO_FREE struct step_values *led = mem_array((size_t)draft->broker_count + 1, sizeof *led);
+    struct step_values *total = &led[draft->broker_count];
+    FOR_EACH_MUTABLE(sum, led, draft->broker_count + 1) {
+        backfill_clear_values(b, sum);
+    }
+    int64_t known_ms = b->at_ms[0];
+    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
+        UNINITIALIZED struct step_values sum, rates;
+        backfill_clear_values(b, &sum);
+        FOR_EACH_MUTABLE(p, t->partitions, t->partition_count) {
+            const struct model_broker *leader = model_find_broker(draft, p->leader);
+            if (leader != NULL) {
+                int64_t since_ms = backfill_rates(h, draft, p, &rates);
+                known_ms = MAX(known_ms, since_ms);
+                backfill_add_values(b, &sum, &rates);
+                backfill_add_values(b, &led[leader - draft->brokers], &rates);
+            }
+        }
+        backfill_sparkline(b, &t->recent_rates, &sum);
+        backfill_add_values(b, total, &sum);
+    }
+    for (int i = 0; i < draft->broker_count; i++) {
+        backfill_sparkline(b, &draft->brokers[i].recent_rates, &led[i]);
+    }
+    for (int i = 0; i < b->step_count; i++) {
+        draft->spark_ms[i] = b->at_ms[i];
+        draft->spark[i] = total->at[i];
+        draft->spark_bytes[i] = MODEL_UNKNOWN;
+    }
+    draft->spark_count = b->step_count;
+    h->rates_since_ms = h->overloads_checked_ms = MIN(known_ms, draft->taken_ms);
+}
+
 static void update_topics(struct trends *h, struct model *draft)
 {
     FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
@@ -520,23 +596,13 @@ static void update_topics(struct trends *h, struct model *draft)
 
 static void update_time_lag(struct trends *h, const struct model *m, struct model_offset *o)
 {
-    if (!model_known(o->committed) || !model_known(o->lag) || o->lag == 0) {
-        o->lag_ms = o->lag == 0 ? 0 : MODEL_UNKNOWN;
-        o->lag_read = false;
-        return;
-    }
     struct time_series *watermarks =
-        name_fits_key(o->topic)
+        o->lag > 0 && name_fits_key(o->topic)
             ? find_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "", false)
             : NULL;
-    int64_t was_ms =
+    int64_t passed_ms =
         watermarks != NULL ? time_series_time_of(watermarks, model_position(o)) : MODEL_UNKNOWN;
-    int64_t record_ms = model_backlog_of(o)->record_ms;
-    o->lag_read = !model_known(was_ms) && model_known(record_ms);
-    was_ms = o->lag_read ? record_ms : was_ms;
-    o->lag_ms = was_ms > m->taken_ms  ? 0
-                : model_known(was_ms) ? m->taken_ms - was_ms
-                                      : MODEL_UNKNOWN;
+    model_set_time_lag(o, passed_ms, m->taken_ms);
 }
 
 /* A group's lag rises between commits and drops at each commit. Returns the height of that swing,
@@ -554,11 +620,31 @@ static int64_t commit_swing(const struct time_series *sums)
     return rise > 0 && fall > 0 ? model_sum(rise, fall) : 0;
 }
 
+/* Returns the group as of the backfill's last step, in `arena`, or NULL. */
+static const struct model_group *backfill_lags(struct trends *h, struct model *draft,
+                                               struct model_group *g, struct arena *arena)
+{
+    const struct backfill *b = h->backfill;
+    UNINITIALIZED struct step_values lags;
+    const struct model_group *previous = backfill_group(b, draft, g, arena, &lags);
+    struct time_series *sums = previous != NULL && name_fits_key(g->group)
+                                   ? get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "")
+                                   : NULL;
+    for (int i = 0; sums != NULL && i < b->step_count; i++) {
+        if (model_known(lags.at[i]) && b->at_ms[i] >= g->offsets_read_ms - TREND_WINDOW_MS) {
+            time_series_add(sums, b->at_ms[i], lags.at[i], point_limit(h));
+        }
+    }
+    return previous;
+}
+
 static void update_group(struct trends *h, struct model *draft, struct model_group *g)
 {
     const struct model_group *previous =
         h->last == NULL ? NULL : model_find_group(h->last, g->group);
     uncommitted_fetches_update(draft, g, previous);
+    LOCAL_ARENA(scratch);
+    previous = h->backfill != NULL ? backfill_lags(h, draft, g, &scratch) : previous;
     int64_t lag = model_group_lag(g);
     g->lag_ms = MODEL_UNKNOWN;
     g->lag_trend = MODEL_STEADY;
@@ -615,7 +701,7 @@ static void sweep(struct trends *h, int64_t now_ms, int64_t expiry_ms)
 
 static void update_traffic(struct trends *h, struct model *draft)
 {
-    if (h->last == NULL || draft->taken_ms < h->last->taken_ms) {
+    if (h->last == NULL ? h->backfill == NULL : draft->taken_ms < h->last->taken_ms) {
         h->rates_since_ms = h->overloads_checked_ms = draft->taken_ms;
     }
     int64_t gap_ms =
@@ -684,6 +770,7 @@ void trends_update(struct trends *h, struct model *draft)
 {
     ASSERT(!draft->frozen && draft->derived);
     h->max_bytes = draft->max_bytes / BUDGET_DIVISOR;
+    h->began_ms = h->began_ms != 0 ? h->began_ms : draft->first_ms;
     if (h->bytes >= h->max_bytes) {
         sweep(h, draft->taken_ms, STALE_MS);
     }
@@ -700,4 +787,22 @@ void trends_update(struct trends *h, struct model *draft)
     if (++h->update_count % SWEEP_EVERY == 0) {
         sweep(h, draft->taken_ms, EXPIRY_MS);
     }
+}
+
+void trends_update_with_samples(struct trends *h, struct model *draft,
+                                struct recent_samples *samples)
+{
+    ASSERT(h->last == NULL);
+    AUTO_FREE struct backfill *b = mem_alloc(sizeof *b);
+    recent_samples_sort(samples);
+    backfill_init(b, draft, samples);
+    h->backfill = b;
+    h->max_bytes = draft->max_bytes / BUDGET_DIVISOR;
+    h->began_ms = b->at_ms[0];
+    h->spark_ms = h->sparklines_ms = b->at_ms[b->step_count - 1];
+    h->sparkline_clock = b->clocks[b->step_count - 1];
+    backfill_topics(h, draft);
+    backfill_brokers(b, draft);
+    trends_update(h, draft);
+    h->backfill = NULL;
 }

@@ -43,6 +43,8 @@ struct statistics_poll {
     struct client_tracker clients;
     struct delivery_tracker deliveries;
     bool groups_confirmed; /* Every live broker has reported its groups in this poll. */
+    bool reads_samples;    /* See poll_read_recent_samples(). */
+    struct recent_samples *samples; /* From that call until the first complete poll, or NULL. */
 };
 
 enum { REFUSABLE_APIS = 4 };
@@ -79,6 +81,7 @@ struct poll {
     int64_t allowance_ms; /* See poll_allowance_ms(). */
     bool paused;
     bool on_demand;
+    bool is_hurried;        /* See poll_hurry(). */
     bool refresh_requested; /* poll_now() was called since the last poll began. */
     bool is_refresh;        /* This poll was triggered by poll_now(). */
     bool metadata_retried;  /* Metadata was requested a second time in this poll. */

@@ -11,9 +11,11 @@
 #include "console/base/clock.h"
 #include "console/client/config/connection_options.h"
 #include "console/core/feature.h"
+#include "console/core/model/rate_and_lag_trends.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/broker_statistics.h"
 #include "console/core/poller/responses/groups.h"
+#include "console/core/poller/responses/recent_statistics.h"
 #include "console/core/poller/responses/statistics.h"
 #include "console/core/snapshot/broker_status.h"
 
@@ -21,6 +23,7 @@ enum {
     REFUSED_RETRY_MS = 60000, /* For a broker that lacks the API or rejects the request. */
     MAX_PAGES = 500,          /* In one poll. The next poll continues the pass. */
     MAX_CURSOR_BYTES = 4096,
+    RATES_RECENT_MS = 16000, /* Only the status of a group needs more. */
     INCREMENTAL_SECTIONS = STATISTICS_PARTITIONS | STATISTICS_GROUPS | STATISTICS_DELIVERIES,
     DELIVERIES_DIVISOR = 8 /* Of the snapshot's budget. */
 };
@@ -63,8 +66,35 @@ static void free_source(struct statistics_source *s)
     bytes_free(&s->confirmed_partitions);
 }
 
+static void free_samples(struct statistics_poll *s)
+{
+    if (s->samples != NULL) {
+        arena_free(&s->samples->arena);
+        RELEASE_AND_NULL(mem_free, s->samples);
+    }
+}
+
+void poll_read_recent_samples(struct poll *p)
+{
+    ASSERT(p->round == 0 && !p->statistics.reads_samples);
+    p->statistics.reads_samples = true;
+    p->statistics.samples = mem_zalloc(sizeof *p->statistics.samples);
+}
+
+void poll_update_trends(struct poll *p, struct model *draft)
+{
+    struct recent_samples *past = p->statistics.samples;
+    if (past != NULL && past->read_ms != 0) {
+        trends_update_with_samples(p->trends, draft, past);
+    } else {
+        trends_update(p->trends, draft);
+    }
+    free_samples(&p->statistics);
+}
+
 void poll_statistics_free(struct statistics_poll *s)
 {
+    free_samples(s);
     for (size_t i = 0; i < s->source_count; i++) {
         free_source(&s->sources[i]);
     }
@@ -119,6 +149,11 @@ static int32_t wanted_sections(const struct poll *p)
         poll_part_in_scope(p, MODEL_LOG_DIRS) || p->scope.history != NULL ? STATISTICS_BROKER : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;
+    /* The past lag of a single group needs the past high watermarks too. */
+    if ((sections & STATISTICS_GROUPS) != 0 && p->statistics.reads_samples &&
+        p->scope.group_count > 0) {
+        sections |= STATISTICS_PARTITIONS;
+    }
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) ? STATISTICS_DELIVERIES : 0;
     sections |=
         poll_part_in_scope(p, MODEL_MEMBERS) || p->scope.restart_safety ? STATISTICS_CLIENTS : 0;
@@ -234,6 +269,9 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
     if (r->clients != NULL || (r->denied_sections & STATISTICS_CLIENTS) != 0) {
         client_tracker_apply(&p->statistics.clients, b->id, r, now_ms);
     }
+    if (r->has_recent && p->statistics.samples != NULL) {
+        apply_recent_statistics(p->statistics.samples, p->draft, b, r, now_ms);
+    }
 }
 
 /* The first page of a pass has the confirmation, which holds for the groups of all its pages. */
@@ -300,6 +338,11 @@ static void request_page(struct poll *p, const struct statistics_source *s, int3
         poll_call_new(p, s->broker, WIRE_DESCRIBE_STATISTICS, MODEL_OFFSETS, on_statistics);
     struct describe_statistics_request *r = c->request;
     r->sections = sections;
+    if (p->statistics.samples != NULL) {
+        r->recent_ms =
+            (sections & STATISTICS_GROUPS) != 0 ? VALUE_SAMPLES_WINDOW_MS : RATES_RECENT_MS;
+        p->statistics.samples->window_ms = r->recent_ms;
+    }
     r->clients_since_ms = client_tracker_since_ms(&p->statistics.clients, s->broker);
     r->cursor = (struct wire_bytes){arena_dup(&c->arena, s->cursor.data, s->cursor.size),
                                     (int32_t)s->cursor.size};

@@ -173,12 +173,21 @@ static uint64_t rate_limit_gap_ms(const struct poll *p)
     return (uint64_t)((busiest + any) * 1000 / POLL_MAX_REQUESTS_PER_S);
 }
 
+/* Returns the time between the starts of the last poll and the next, or -1 if the usual applies. */
+static int64_t hurried_gap_ms(const struct poll *p)
+{
+    static const int64_t gaps_ms[] = {-1, 0, 50, 150};
+    return p->is_hurried && p->failed_rounds == 0 && p->round < ARRAY_LENGTH(gaps_ms)
+               ? gaps_ms[p->round]
+               : -1;
+}
+
 static void on_round_timer(uv_timer_t *timer)
 {
     struct poll *p = timer->data;
     /* The probes that were sent after the poll count towards the limit too. */
     uint64_t due = p->round_began_ms + rate_limit_gap_ms(p);
-    if (!p->on_demand && due > uv_now(p->loop)) {
+    if (!p->on_demand && hurried_gap_ms(p) < 0 && due > uv_now(p->loop)) {
         uv_timer_start(timer, on_round_timer, due - uv_now(p->loop), 0);
     } else {
         start_round(p);
@@ -199,6 +208,7 @@ static void schedule(struct poll *p)
                                                      : (uint64_t)p->interval_ms;
     gap = p->failed_rounds == 1 && gap > POLL_RETRY_MS ? POLL_RETRY_MS : gap;
     gap = !p->on_demand && gap < rate_limit_gap_ms(p) ? rate_limit_gap_ms(p) : gap;
+    gap = hurried_gap_ms(p) >= 0 ? (uint64_t)hurried_gap_ms(p) : gap;
     uint64_t due = p->round == 0 ? now : p->round_began_ms + gap;
     uv_timer_start(&p->round_timer, on_round_timer, due > now ? due - now : 0, 0);
 }
@@ -306,7 +316,7 @@ static void publish(struct poll *p)
     }
     model_derive(done);
     if (p->stage == STAGE_COUNT) {
-        trends_update(p->trends, done);
+        poll_update_trends(p, done);
     }
     add_series(p, done);
     model_freeze(done);
@@ -882,6 +892,11 @@ void poll_now(struct poll *p)
 {
     p->refresh_requested = true;
     schedule(p);
+}
+
+void poll_hurry(struct poll *p)
+{
+    p->is_hurried = true;
 }
 
 void poll_on_demand(struct poll *p)

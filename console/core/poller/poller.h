@@ -176,6 +176,12 @@ void poll_set_paused(struct poll *p, bool paused);
 /* Starts a poll as soon as possible, even while paused. That poll publishes the metadata as soon as
  * it arrives. */
 void poll_now(struct poll *p);
+/* Lets the second poll follow the first at once, and the next two follow soon, whatever the
+ * interval and the rate limit. It is for a command that will end as soon as it has seen enough. */
+void poll_hurry(struct poll *p);
+/* Makes the first poll ask for the brokers' recent samples (model/backfill.h). Call it before that
+ * poll. */
+void poll_read_recent_samples(struct poll *p);
 /* Disables periodic polling. The cluster is then polled only on poll_now(), or when
  * poll_set_scope() requests data that has never been fetched. Snapshots then do not depend on
  * elapsed time: every poll reads every category, and no round trips are measured. */

@@ -26,6 +26,8 @@ bool poll_samples_only_named_groups(const struct poll *p);
 void poll_request_statistics(struct poll *p);
 void poll_request_controller_conditions(struct poll *p);
 void poll_statistics_confirm(struct poll *p);
+/* Calls trends_update() at the end of a poll, the first time with the brokers' recent samples. */
+void poll_update_trends(struct poll *p, struct model *draft);
 void poll_statistics_free(struct statistics_poll *s);
 /* Returns true if the brokers have confirmed that a category has not changed since it was read. */
 bool poll_is_unchanged(const struct poll *p, enum model_part_id part);

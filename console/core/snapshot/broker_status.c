@@ -19,6 +19,13 @@ struct broker_status *broker_status_set(struct model *draft, struct model_broker
     return b->status;
 }
 
+bool model_has_recent_samples(const struct model *m)
+{
+    return model_live_broker_count(m) > 0 &&
+           ARRAY_ALL(b, m->brokers, m->broker_count,
+                     !b->alive || broker_status_of(b)->has_sent_samples);
+}
+
 bool model_has_only_kafka_apis(const struct model *m)
 {
     return m != NULL && !ARRAY_ANY(b, m->brokers, m->broker_count, b->reports_statistics) &&

@@ -84,6 +84,7 @@ enum { PAUSE_WINDOW_MS = 20000, PAUSE_MAX_COUNT = 100 };
 /* The times at which a broker did not run or respond. health/broker_pauses.h keeps them. */
 struct broker_pauses {
     bool is_self_reported;
+    bool has_started_calmly; /* No crash or other start came shortly before the broker's start. */
     bool is_abrupt;  /* During the current outage, the metadata has still listed the broker. */
     bool is_planned; /* The current outage is a controlled shutdown, or has a mark. */
     int64_t known_since_ms; /* The start of the broker's pause list or of the probes, or 0. */
@@ -111,6 +112,7 @@ struct broker_status {
     int64_t read_ms ROW(3, FIELD_TIME);        /* When the broker last sent statistics, or 0. */
     const char *version ROW(4, PUBLIC);        /* NULL if unknown. */
     bool commits_acks_one; /* It answers acks=1 after the commit, if the topic allows that. */
+    bool has_sent_samples; /* The first poll has received its recent samples (backfill.h). */
     bool has_only_kafka_apis ROW(43); /* It lacks DescribeStatistics, or --standard-apis is set. */
     /* As Apache Kafka reports it; otherwise 0. */
     int32_t metadata_version ROW(44, FIELD_BOUNDED, .max = INT16_MAX);
@@ -220,6 +222,9 @@ struct broker_status *broker_status_set(struct model *draft, struct model_broker
 /* Returns true if no broker offers more than Kafka's APIs. The console then hides the columns and
  * actions that need Barnabas. `m` may be NULL. */
 bool model_has_only_kafka_apis(const struct model *m);
+/* Returns true if every live broker has sent its recent samples, so the snapshot has rates and
+ * statuses without further polls. */
+bool model_has_recent_samples(const struct model *m);
 /* Names the brokers' software, such as "Barnabas 1.2.0", or writes "" if it is unknown. */
 char *model_product_text(const struct model *m, char out[TEXT_MAX]);
 

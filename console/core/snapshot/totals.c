@@ -112,16 +112,21 @@ int64_t model_group_lag(const struct model_group *g)
     return value_unmarked(totals_group_lag(g));
 }
 
-int64_t totals_group_backlog(const struct model_group *g, int64_t lag)
+int64_t totals_usual_wait_ms(const struct model_group *g, const struct model_offset *o)
 {
     enum {
         DEFAULT_INTERVAL_MS = 5000, /* Kafka's auto.commit.interval.ms. */
         SLACK_MS = 3000             /* For fetching and processing, and for the error of lag_ms. */
     };
+    int64_t interval_ms = MAX(g->commit_interval_ms, o->commit_interval_ms);
+    return (interval_ms > 0 ? interval_ms : DEFAULT_INTERVAL_MS) * 5 / 4 + SLACK_MS;
+}
+
+int64_t totals_group_backlog(const struct model_group *g, int64_t lag)
+{
     double waiting = 0; /* The records that only wait for the next commit. */
     FOR_EACH(o, g->offsets, lag > 0 ? g->offset_count : 0) {
-        int64_t interval_ms = MAX(g->commit_interval_ms, o->commit_interval_ms);
-        int64_t usual_ms = (interval_ms > 0 ? interval_ms : DEFAULT_INTERVAL_MS) * 5 / 4 + SLACK_MS;
+        int64_t usual_ms = totals_usual_wait_ms(g, o);
         if (o->lag > 0 && !o->is_unsubscribed &&
             (o->lag_ms >= 0 || o->progress == MODEL_KEEPS_UP)) {
             waiting +=

@@ -35,3 +35,5 @@ int64_t model_group_lag(const struct model_group *g);
  * sentinel. A group that reads 100 records a second and commits every 5 s has a lag that swings
  * between 0 and 500, and a backlog of 0. Trends show the backlog. */
 int64_t totals_group_backlog(const struct model_group *g, int64_t lag);
+/* Returns the longest time for which a record waits for the commit of a healthy consumer. */
+int64_t totals_usual_wait_ms(const struct model_group *g, const struct model_offset *o);

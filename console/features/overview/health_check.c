@@ -51,7 +51,8 @@ static bool has_verdict(const struct model *m, const struct model_group *g)
     enum group_cause cause = group_diagnosis_of(g)->cause;
     /* A slow group seems to catch up between two bursts. */
     bool is_proven = cause == GROUP_CAUSE_CATCHING_UP
-                         ? model_now_ms(m) - m->first_ms >= GROUP_BURST_TREND_MS
+                         ? MAX(model_now_ms(m) - m->first_ms, group_progress_observed_ms(g)) >=
+                               GROUP_BURST_TREND_MS
                          : cause > GROUP_CAUSE_MAY_BE_STUCK || cause == GROUP_CAUSE_RESTORING;
     return g->in_outage || model_current_progress(m, g) != MODEL_PROGRESS_UNKNOWN ||
            (is_proven && !model_sample_is_stale(m, g->offsets_read_ms));
@@ -319,12 +320,16 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
                       (health == MODEL_HEALTH_UNKNOWN && group_find_uncommitted(g) != NULL))) {
         return o->sample_ms;
     }
+    bool needs_verdicts = given->group != NULL || given->counts_applications;
     /* Sampling the groups must not delay the report of an outage, unless they were asked for. */
     int64_t sample_ms = health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0 &&
                                 !given->counts_applications
                             ? 0
-                            : MAX(broker_ms, once_sampling_ms(o, m, given->group));
-    return health != MODEL_HEALTH_OK && sample_ms < RECHECK_MS ? RECHECK_MS : sample_ms;
+                            : MAX(broker_ms, once_sampling_ms(o, m, given->group, needs_verdicts));
+    /* A fault of the consumers is no effect of an election. */
+    bool is_certain = health == MODEL_HEALTH_OK || (health == MODEL_HEALTH_WARNING && g != NULL &&
+                                                    !g->in_outage && sampling_is_backfilled(m, g));
+    return is_certain ? sample_ms : MAX(sample_ms, RECHECK_MS);
 }
 
 static void print_causes(const struct model *m, const struct target *t)
@@ -406,8 +411,8 @@ enum err health_check_prepare_group(struct options *o, UNUSED struct err_text *t
     return ERR_NONE;
 }
 
-/* A check cannot see a rewound group or a network outage that ended before it began. It reports an
- * outage at once, unless --applications makes it observe the groups too. */
+/* A check cannot see a network outage that ended before it began, nor on Apache Kafka a rewound
+ * group. It reports an outage at once, unless --applications makes it observe the groups too. */
 int health_check_run(const struct options *o)
 {
     const struct check_options *given = o->own;

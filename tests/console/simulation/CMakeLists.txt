@@ -5,6 +5,6 @@ add_library(console_environment INTERFACE)
 target_link_libraries(console_environment INTERFACE PkgConfig::LIBUV ${wrapped})
 unit_tests(test_console_verdicts
   SOURCES environment.c responses.c world.c
-  USES console_features console_poller console_model console_mock test_rng wire base
+  USES console_features console_poller console_model console_mock metrics test_rng wire base
   LINKS console_environment)
 set_tests_properties(test_console_verdicts PROPERTIES TIMEOUT 600)

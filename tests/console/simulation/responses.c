@@ -7,6 +7,7 @@
 #include "common/wire/messages/api_versions.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/fetch.h"
+#include "common/wire/rebalance_trigger.h"
 #include "common/wire/statistics.h"
 #include "tests/console/mock/handlers.h"
 #include "tests/console/simulation/world.h"
@@ -81,7 +82,17 @@ static void add_pauses(const struct world *w, struct mock_call *call,
     to->reports_pauses = true;
 }
 
-static void add_partitions(struct mock_call *call, struct describe_statistics_response_topic *topic)
+static struct wire_bytes encode_samples(const struct world *w, const struct mock_call *call,
+                                        const struct sample_trail *trail, int64_t value)
+{
+    const struct describe_statistics_request *q = call->request;
+    const struct sample_query query = {w->now_ms, w->apis == APIS_CURRENT ? q->recent_ms : 0,
+                                       w->brokers[call->broker - 1].started_ms, call->arena};
+    return sample_log_encode(&w->samples, trail, value, &query);
+}
+
+static void add_partitions(const struct world *w, struct mock_call *call,
+                           struct describe_statistics_response_topic *topic)
 {
     topic->name = wire_str(call->c->topics->name);
     topic->topic_id = call->c->topics->id;
@@ -93,6 +104,10 @@ static void add_partitions(struct mock_call *call, struct describe_statistics_re
         to->is_leader = p->leader == call->broker;
         to->leader_epoch = p->leader_epoch;
         to->high_watermark = to->last_stable_offset = to->log_end_offset = p->appended;
+        if (to->is_leader) {
+            to->watermark_samples =
+                encode_samples(w, call, &w->partitions[i].watermark_trail, p->appended);
+        }
         ITEMS(call, to->followers, to->is_leader ? WORLD_BROKERS - 1 : 0);
         for (int k = 0; k < to->followers.count; k++) {
             int32_t id = (p->leader + k) % WORLD_BROKERS + 1;
@@ -105,6 +120,33 @@ static void add_partitions(struct mock_call *call, struct describe_statistics_re
     }
 }
 
+static struct describe_statistics_response_activity *describe_activity(const struct world *w,
+                                                                       struct mock_call *call)
+{
+    struct describe_statistics_response_activity *to = arena_alloc(call->arena, sizeof *to);
+    *to = (struct describe_statistics_response_activity){.empty_age_ms = -1,
+                                                         .wait_age_ms = -1,
+                                                         .refusal_age_ms = -1,
+                                                         .restore_age_ms = -1,
+                                                         .load_age_ms = w->now_ms - w->loaded_ms};
+    for (int i = MAX(w->run_count - WORLD_RUNS, 0); i < w->run_count; i++) {
+        const struct world_run *run = &w->runs[i % WORLD_RUNS];
+        struct describe_statistics_response_trigger trigger = {.kind = TRIGGER_JOINED,
+                                                               .age_ms = w->now_ms - run->joined_ms,
+                                                               .join_age_ms = -1,
+                                                               .return_age_ms = -1};
+        *PUSH_ITEM(call->arena, to->triggers) = trigger;
+        to->empty_age_ms = run->left_ms != 0 ? w->now_ms - run->left_ms : -1;
+        if (run->left_ms != 0) {
+            trigger.kind = TRIGGER_LEFT;
+            trigger.join_age_ms = trigger.age_ms;
+            trigger.age_ms = to->empty_age_ms;
+            *PUSH_ITEM(call->arena, to->triggers) = trigger;
+        }
+    }
+    return to;
+}
+
 static void add_group(const struct world *w, struct mock_call *call,
                       struct describe_statistics_response_group *to)
 {
@@ -115,23 +157,28 @@ static void add_group(const struct world *w, struct mock_call *call,
                                                       .member_count = g->members,
                                                       .membership_version = g->members,
                                                       .has_all_offsets = true};
+    to->activity = w->apis == APIS_CURRENT ? describe_activity(w, call) : NULL;
     ITEMS(call, to->topics, 1);
     struct describe_statistics_response_group_topic *t = to->topics.items;
     t->name = wire_str(g->topic->name);
     ITEMS(call, t->offsets, WORLD_PARTITIONS);
     t->offsets.count = 0;
     for (int i = 0; i < WORLD_PARTITIONS; i++) {
+        const struct world_partition *p = &w->partitions[i];
         if (g->committed[i] >= 0) {
             t->offsets.items[t->offsets.count++] = (struct describe_statistics_response_offset){
                 .partition = i,
                 .committed_offset = g->committed[i],
-                .commit_time_ms = WORLD_EPOCH_MS + w->partitions[i].commit_ms,
-                .commit_interval_ms = w->partitions[i].commit_gap_ms};
+                .commit_time_ms = WORLD_EPOCH_MS + p->commit_ms,
+                .commit_interval_ms = p->commit_gap_ms,
+                .unchanged_ms =
+                    w->apis == APIS_CURRENT ? (int32_t)(p->commit_ms - p->advanced_ms) : 0,
+                .samples = encode_samples(w, call, &p->commit_trail, g->committed[i])};
         }
     }
 }
 
-static const void *describe_statistics(const struct world *w, struct mock_call *call)
+static const void *describe_statistics(struct world *w, struct mock_call *call)
 {
     const struct describe_statistics_request *q = call->request;
     const struct mock_group *g = call->c->groups;
@@ -141,6 +188,8 @@ static const void *describe_statistics(const struct world *w, struct mock_call *
         q->cursor.size == 1 && q->cursor.data[0] == w->metadata_version ? 0 : q->sections;
     r->incarnation = w->brokers[call->broker - 1].started_ms;
     r->now_ms = call->c->now_ms;
+    r->has_recent = w->apis == APIS_CURRENT && q->recent_ms > 0;
+    w->sample_requests += q->recent_ms > 0;
     r->uptime_ms = w->now_ms - r->incarnation;
     r->topics_version = r->brokers_version = w->metadata_version;
     if ((q->sections & STATISTICS_BROKER) != 0) {
@@ -151,7 +200,7 @@ static const void *describe_statistics(const struct world *w, struct mock_call *
     }
     if ((q->sections & STATISTICS_PARTITIONS) != 0) {
         ITEMS(call, r->topics, 1);
-        add_partitions(call, r->topics.items);
+        add_partitions(w, call, r->topics.items);
     }
     if ((q->sections & STATISTICS_GROUPS) != 0 && g->error == 0 &&
         mock_coordinator(call->c, g) == call->broker) {
@@ -186,6 +235,7 @@ struct buf *world_respond(struct world *w, int32_t broker, const struct buf *fra
     ASSERT(e == ERR_NONE);
     struct mock_call call = {
         .c = &w->cluster, .arena = &arena, .broker = broker, .request = request};
+    w->metadata_requests += h.api_key == WIRE_METADATA;
     w->cluster.now_ms = WORLD_EPOCH_MS + w->now_ms;
     const void *response = h.api_key == WIRE_FETCH                 ? fetch(w, &call)
                            : h.api_key == WIRE_DESCRIBE_STATISTICS ? describe_statistics(w, &call)

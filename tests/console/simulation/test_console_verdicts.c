@@ -7,7 +7,9 @@
  * Source: common/docs/scripting.md, "Health checks".
  *
  * No verdict may be ok once a broker has been in trouble for 15 s, or a group for 80 s or three
- * commit intervals. Less than 1 % of the healthy minutes may have an alarm.
+ * commit intervals. Less than 1 % of the healthy minutes may have an alarm. That holds for the
+ * first frame of a new console too. If the brokers send their recent samples, 95 % of those frames
+ * must have the right status, and 95 % of the commands must end without sampling.
  *
  * In this model, a frozen broker pauses for at least 0.8 s and half of the time, a slow consumer
  * has at most 80 % of the producers' rate, and a broker's fault does not affect clients. */
@@ -23,6 +25,7 @@
 #include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/text/causes.h"
 #include "console/features/overview/commands.h"
 #include "tests/console/simulation/environment.h"
@@ -33,7 +36,8 @@ enum {
     GROUP_LIMIT_MS = 80000,
     RECOVERY_MS = 25000,
     MINUTE_MS = 60000,
-    HEALTHY_MINUTES = 4
+    HEALTHY_MINUTES = 4,
+    VERBOSE_SEEDS = 1000
 };
 
 #define BOOTSTRAP "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"
@@ -58,6 +62,11 @@ static struct totals {
     int64_t healthy_steps;
     int64_t healthy_steps_ok;
     int64_t stalled_steps;
+    /* These count only while all brokers are healthy, and send their recent samples. */
+    int first_frames;
+    int first_frames_right;
+    int commands;
+    int commands_at_once;
 } totals;
 
 static void report(const char *what, const char *source)
@@ -107,6 +116,16 @@ static enum model_health shown_health;
 static enum model_progress shown_progress;
 static bool shows_group_problem;
 
+static enum model_progress progress_of(const struct model *m, const struct model_group *g)
+{
+    return g == NULL || g->in_outage ? MODEL_PROGRESS_UNKNOWN : model_current_progress(m, g);
+}
+
+static bool has_group_problem(const struct model *m, const struct model_group *g)
+{
+    return progress_of(m, g) > MODEL_KEEPS_UP || (g != NULL && (g->in_outage || g->may_be_stalled));
+}
+
 static void read_screen(void *ctx, const char *why)
 {
     (void)ctx, (void)why;
@@ -114,16 +133,14 @@ static void read_screen(void *ctx, const char *why)
     assert_non_null(m);
     const struct model_group *g = model_find_group(m, "billing");
     enum model_health health = model_evaluate_health(m);
-    enum model_progress progress =
-        g == NULL || g->in_outage ? MODEL_PROGRESS_UNKNOWN : model_current_progress(m, g);
+    enum model_progress progress = progress_of(m, g);
     if (seed_count == 1 && (health != shown_health || progress != shown_progress)) {
         report(model_health_name(health),
                progress == MODEL_PROGRESS_UNKNOWN ? "unknown" : model_progress_name(progress));
     }
     shown_health = health;
     shown_progress = progress;
-    shows_group_problem =
-        progress > MODEL_KEEPS_UP || (g != NULL && (g->in_outage || g->may_be_stalled));
+    shows_group_problem = has_group_problem(m, g);
 }
 
 /* The screen is judged between polls too. */
@@ -172,11 +189,83 @@ static int run_command(const char *command)
     return status;
 }
 
+/* The first poll connects, and the second one measures how fast the brokers respond. */
+enum { POLLS_AT_ONCE = 2 };
+
+/* Returns true if a new console should know the group's status at once. */
+static bool has_samples(void)
+{
+    return world.apis == APIS_CURRENT && world.group_fault != GROUP_NO_COORDINATOR &&
+           ARRAY_ALL(b, world.brokers, WORLD_BROKERS,
+                     b->fault == BROKER_HEALTHY || world.now_ms < b->fault_ms);
+}
+
+static void start_console(struct session *s, void (*poll_ended)(void *ctx, const char *why))
+{
+    struct poll_scope scope = {.parts = POLL_MONITORED_PARTS};
+    struct err_text text;
+    session_open(s, &(struct session_events){.poll_ended = poll_ended}, s);
+    assert_int_equal(session_start_poller(s, &(struct target){.bootstrap = BOOTSTRAP},
+                                          POLL_STAGE_MS, POLL_REQUEST_MS, &text),
+                     ERR_NONE);
+    poll_read_recent_samples(s->poll);
+    poll_set_scope(s->poll, &scope);
+}
+
+static void stop_at_first_frame(void *ctx, UNUSED const char *why)
+{
+    struct session *s = ctx;
+    if (s->model != NULL && !s->model->loading) {
+        session_stop(s);
+    }
+}
+
+/* Returns the first frame of a console that starts now. The caller releases it. */
+static const struct model *take_first_frame(void)
+{
+    struct session s;
+    start_console(&s, stop_at_first_frame);
+    session_run(&s);
+    const struct model *m = model_ref(s.model);
+    session_close(&s);
+    return m;
+}
+
+static void judge_first_frame(void)
+{
+    environment_run(world.now_ms + world_random(&world, 0, 3000));
+    const struct model *m = take_first_frame();
+    const struct model_group *g = model_find_group(m, "billing");
+    bool is_ok = progress_of(m, g) == MODEL_KEEPS_UP;
+    bool is_problem = has_group_problem(m, g) || (g != NULL && group_diagnosis_is_problem(g));
+    judge("group in a first frame", is_ok && group_is_overdue(), is_problem);
+    if (has_samples() && (world.now_ms < world.fault_ms || group_is_overdue())) {
+        bool is_right = group_is_overdue() ? is_problem : is_ok;
+        totals.first_frames++;
+        totals.first_frames_right += is_right;
+        if (!is_right && seed_count <= VERBOSE_SEEDS) {
+            report("undecided", "first frame");
+        }
+    }
+    model_unref(m);
+}
+
 /* Runs a command at a random moment, and judges its verdict by the state at its end. */
 static void judge_command(const char *command, bool (*is_overdue)(void))
 {
     environment_run(world.now_ms + world_random(&world, 0, 3000));
+    int64_t began_ms = world.now_ms;
     int status = run_command(command);
+    if (has_samples()) {
+        /* Only the network and a healthy broker's short pause delay such a command. */
+        bool is_at_once = world.now_ms - began_ms <=
+                          POLLS_AT_ONCE * 8 * (world.network_ms + world.jitter_ms) + 1200;
+        totals.commands++;
+        totals.commands_at_once += is_at_once;
+        if (!is_at_once && seed_count <= VERBOSE_SEEDS) {
+            report("sampled", command);
+        }
+    }
     bool is_ok =
         strstr(command, "check") != NULL ? status == CHECK_OK : strstr(output, ",ok") != NULL;
     judge(command, is_ok && is_overdue(), status == CHECK_WARNING || status == CHECK_CRITICAL);
@@ -188,27 +277,20 @@ static void judge_command(const char *command, bool (*is_overdue)(void))
 
 static void open_console(void)
 {
-    static const struct session_events events = {.poll_ended = read_screen};
-    struct poll_scope scope = {.parts = POLL_MONITORED_PARTS};
-    struct err_text text;
     memset(has_alarm, 0, sizeof has_alarm);
     has_false_ok = shows_group_problem = false;
     shown_health = MODEL_HEALTH_UNKNOWN;
     shown_progress = MODEL_PROGRESS_UNKNOWN;
     environment_start(&world, judge_screen);
     environment_run(world.fault_ms - HEALTHY_MINUTES * MINUTE_MS);
-    session_open(&console, &events, NULL);
-    assert_int_equal(session_start_poller(&console, &(struct target){.bootstrap = BOOTSTRAP},
-                                          POLL_STAGE_MS, POLL_REQUEST_MS, &text),
-                     ERR_NONE);
-    poll_set_scope(console.poll, &scope);
+    start_console(&console, read_screen);
 }
 
 static void close_console(void)
 {
     session_close(&console);
     console.model = NULL;
-    mock_cluster_free(&world.cluster);
+    world_free(&world);
 }
 
 static void run_incident(void)
@@ -218,14 +300,17 @@ static void run_incident(void)
     environment_run(world.now_ms + MINUTE_MS);
     judge_command("cluster check", broker_is_overdue);
     judge_command("group check billing", group_is_overdue);
+    judge_first_frame();
     environment_run(world.relapse_ms);
     while (!(world.group_fault == GROUP_HEALTHY ? broker_is_overdue() : group_is_overdue())) {
         environment_run(world.now_ms + WORLD_STEP_MS);
     }
     if (world.group_fault != GROUP_HEALTHY) {
+        judge_first_frame();
         judge_command("group list --format csv", group_is_overdue);
         judge_command("group check billing", group_is_overdue);
         environment_run(world.now_ms + 2 * MINUTE_MS);
+        judge_first_frame();
     }
     if (broker_is_overdue()) {
         for (int i = 0; i < 4; i++) {
@@ -254,8 +339,14 @@ static void test_seeded_incidents(void **state)
            (int)seed_count, totals.false_oks, totals.late_recoveries, minutes, totals.alarm_minutes,
            (int)(100 * totals.healthy_steps_ok / MAX(totals.healthy_steps, 1)),
            totals.healthy_commands_ok, totals.healthy_commands);
+    printf("With recent samples, %d of %d first frames were right, and %d of %d commands did not "
+           "sample\n",
+           totals.first_frames_right, totals.first_frames, totals.commands_at_once,
+           totals.commands);
     assert_int_equal(totals.false_oks, 0);
     assert_int_equal(totals.late_recoveries, 0);
+    assert_true(totals.first_frames_right * 100 >= totals.first_frames * 95);
+    assert_true(totals.commands_at_once * 100 >= totals.commands * 95);
     assert_true(totals.alarm_minutes * 100 < minutes);
     assert_true(totals.healthy_steps_ok * 100 >= totals.healthy_steps * 90);
     assert_true(totals.healthy_commands_ok * 100 >= totals.healthy_commands * 95);
@@ -297,7 +388,7 @@ static void test_every_check_finds_a_frozen_broker_of_an_idle_cluster(void **sta
         world.repair_ms = world.now_ms;
         environment_run(world.now_ms + 10000);
         assert_int_equal(run_command("cluster check"), CHECK_OK);
-        mock_cluster_free(&world.cluster);
+        world_free(&world);
     }
 }
 
@@ -348,7 +439,7 @@ static void test_old_records_without_a_commit_make_the_status_unknown(void **sta
     assert_null(strstr(output, ",ok"));
     assert_int_equal(run_command("group check billing"), CHECK_UNKNOWN);
     assert_non_null(strstr(output, "has committed nothing of orders-0"));
-    mock_cluster_free(&world.cluster);
+    world_free(&world);
 }
 
 /* The consumer may have exited because of the partition's first record. */
@@ -368,7 +459,7 @@ static void test_records_without_a_commit_or_a_member_are_not_ok(void **state)
         assert_non_null(strstr(output, "up to 50,000 records"));
         run_command("group list");
         assert_true(strstr(output, " >=0 ") != NULL && strstr(output, " 50000") != NULL);
-        mock_cluster_free(&world.cluster);
+        world_free(&world);
     }
 }
 
@@ -394,6 +485,128 @@ static void test_consumers_that_assign_partitions_themselves(void **state)
     }
 }
 
+/* Runs a command, and returns its number of polls. No console may be open. */
+static int count_polls(const char *command, int status)
+{
+    world.metadata_requests = 0;
+    assert_int_equal(run_command(command), status);
+    return world.metadata_requests - 1; /* The client sends one to find the brokers. */
+}
+
+static void test_commands_answer_without_sampling(UNUSED void **state)
+{
+    static const struct {
+        enum group_fault fault;
+        bool is_repaired;
+        const char *status;
+        int check;
+    } cases[] = {{GROUP_HEALTHY, false, "keeping up", CHECK_OK},
+                 {GROUP_STUCK, false, "is stalled", CHECK_WARNING},
+                 {GROUP_NEVER_COMMITS, false, "has no commit", CHECK_WARNING},
+                 {GROUP_SLOW, false, ", lag ", CHECK_WARNING},
+                 {GROUP_CRASH_LOOP, false, "keeps rebalancing", CHECK_WARNING},
+                 {GROUP_STOPPED, false, "start its consumers", CHECK_WARNING},
+                 {GROUP_STOPPED, true, "catching up", CHECK_OK}};
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        prepare(APIS_CURRENT, c->fault);
+        world.slow_speed = 0.3;
+        world.fault_ms = MINUTE_MS;
+        world.repair_ms = c->is_repaired ? 4 * MINUTE_MS : INT64_MAX;
+        environment_start(&world, judge_screen);
+        environment_run(4 * MINUTE_MS + 25000);
+        assert_int_equal(count_polls("group check billing", c->check), 1);
+        if (strstr(output, c->status) == NULL) {
+            fail_msg("fault %d: %s", (int)c->fault, output);
+        }
+        assert_int_equal(count_polls("group describe billing", 0), 1);
+        assert_int_equal(count_polls("group list --format json", 0), 1);
+        assert_int_equal(count_polls("cluster describe", 0), POLLS_AT_ONCE);
+        world.sample_requests = 0;
+        int64_t began_ms = world.now_ms;
+        assert_int_equal(count_polls("cluster check", CHECK_OK), POLLS_AT_ONCE);
+        assert_in_range(world.now_ms - began_ms, 0, 100);
+        assert_int_equal(world.sample_requests, WORLD_BROKERS); /* Only the first poll asks. */
+        world_free(&world);
+    }
+}
+
+static void test_the_first_frame_has_rates_and_trends(UNUSED void **state)
+{
+    prepare(APIS_CURRENT, GROUP_STUCK);
+    world.fault_ms = 2 * MINUTE_MS;
+    environment_start(&world, judge_screen);
+    environment_run(4 * MINUTE_MS);
+    const struct model *m = take_first_frame();
+    const struct model_topic *t = model_find_topic(m, "orders");
+    const struct model_group *g = model_find_group(m, "billing");
+    for (int i = 0; i < WORLD_PARTITIONS; i++) {
+        int64_t rate_milli = (int64_t)(world.partitions[i].rate * 1000);
+        assert_in_range(t->partitions[i].rate_milli, rate_milli * 9 / 10, rate_milli * 11 / 10);
+    }
+    assert_int_equal(m->rate_window_ms, MODEL_RATE_WINDOW_MS);
+    assert_true(ARRAY_ALL(point, t->recent_rates.points, SPARKLINE_POINTS, *point > 0));
+    assert_true(sparkline_is_active(&m->brokers[0].recent_rates));
+    assert_true(g->recent_lags.points[SPARKLINE_POINTS - 1] > g->recent_lags.points[1]);
+    assert_in_range(g->lag_ms, 2 * MINUTE_MS - 3000, 2 * MINUTE_MS + 3000);
+    assert_int_equal(g->lag_trend, MODEL_GROWING);
+    model_unref(m);
+    world_free(&world);
+}
+
+/* The first commit is all that anyone knows of the group. */
+static void test_a_consumer_that_has_just_joined(UNUSED void **state)
+{
+    for (int keeps_up = 0; keeps_up < 2; keeps_up++) {
+        prepare(APIS_CURRENT, GROUP_STOPPED);
+        world.fault_ms = 0;
+        world.repair_ms = keeps_up ? 1000 : MINUTE_MS;
+        world.next_commit_ms = world.repair_ms + 2000;
+        environment_start(&world, judge_screen);
+        environment_run(world.next_commit_ms + 1500);
+        assert_int_equal(count_polls("group describe billing", 0), 1);
+        assert_int_equal(count_polls("group list --format csv", 0), 1);
+        assert_int_equal(strstr(output, ",ok") != NULL, keeps_up);
+        world_free(&world);
+    }
+}
+
+/* A new leader remembers nothing, and a new coordinator excuses the time before it. */
+static void test_a_short_memory_is_never_ok(UNUSED void **state)
+{
+    for (int i = 0; i < 4; i++) {
+        prepare(APIS_CURRENT, i % 2 == 0 ? GROUP_STUCK : GROUP_SLOW);
+        world.slow_speed = 0.5;
+        world.fault_ms = MINUTE_MS;
+        environment_start(&world, judge_screen);
+        environment_run(5 * MINUTE_MS);
+        for (int k = 0; i < 2 && k < WORLD_PARTITIONS; k++) {
+            sample_trail_start(&world.partitions[k].watermark_trail, world.now_ms);
+        }
+        world.loaded_ms = i < 2 ? world.loaded_ms : world.now_ms;
+        for (int k = 0; k < 10; k++) {
+            const struct model *m = take_first_frame();
+            assert_int_not_equal(model_find_group(m, "billing")->progress, MODEL_KEEPS_UP);
+            model_unref(m);
+            environment_run(world.now_ms + 300);
+        }
+        assert_true(count_polls("group list --format csv", 0) > POLLS_AT_ONCE);
+        assert_null(strstr(output, ",ok"));
+        assert_int_equal(run_command("group check billing"), CHECK_WARNING);
+        world_free(&world);
+    }
+}
+
+/* The screen still says ok then. */
+static void test_a_check_waits_for_a_commit_that_is_late(UNUSED void **state)
+{
+    prepare(APIS_CURRENT, GROUP_STUCK);
+    world.fault_ms = 2 * MINUTE_MS;
+    environment_start(&world, judge_screen);
+    environment_run(world.fault_ms + 20000);
+    assert_int_equal(run_command("group check billing"), CHECK_WARNING);
+    world_free(&world);
+}
+
 static void test_slow_group_of_a_restarting_coordinator_is_not_ok(void **state)
 {
     (void)state;
@@ -413,6 +626,11 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_group_faults_get_their_own_status)),
         cmocka_unit_test(test_records_without_a_commit_or_a_member_are_not_ok),
         SLOW_TEST(cmocka_unit_test(test_consumers_that_assign_partitions_themselves)),
+        cmocka_unit_test(test_commands_answer_without_sampling),
+        cmocka_unit_test(test_the_first_frame_has_rates_and_trends),
+        cmocka_unit_test(test_a_consumer_that_has_just_joined),
+        cmocka_unit_test(test_a_short_memory_is_never_ok),
+        cmocka_unit_test(test_a_check_waits_for_a_commit_that_is_late),
         cmocka_unit_test(test_slow_group_of_a_restarting_coordinator_is_not_ok),
     };
     if (argc == 3) {

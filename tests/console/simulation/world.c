@@ -107,6 +107,9 @@ void world_init(struct world *w, uint64_t seed)
     rng_seed(&w->rng, seed);
     create_cluster(&w->cluster);
     choose_workload(w);
+    /* The smaller ring is as short of room as that of a broker with 100,000 active partitions. */
+    sample_log_init(&w->samples, seed % 6 == 5 ? 32 * SAMPLE_BYTES : 1 << 16,
+                    VALUE_SAMPLES_WINDOW_MS);
     w->apis = seed % 2 == 0 ? APIS_KAFKA : seed % 10 == 9 ? APIS_WITHOUT_PAUSES : APIS_CURRENT;
     w->fault_ms = w->relapse_ms = world_random(w, 5100, 5400) * WORLD_STEP_MS;
     w->repair_ms = INT64_MAX;
@@ -128,6 +131,12 @@ void world_init(struct world *w, uint64_t seed)
         w->relapse_ms += world_random(w, 200, 720) * 1000;
     }
     w->members = w->group_fault == GROUP_SLOW_IN_TURNS ? 1 : w->members;
+}
+
+void world_free(struct world *w)
+{
+    sample_log_free(&w->samples);
+    mock_cluster_free(&w->cluster);
 }
 
 static enum broker_fault fault_at(const struct world *w, const struct world_broker *b,
@@ -172,9 +181,29 @@ static void step_brokers(struct world *w)
     for (int i = 0; i < WORLD_PARTITIONS; i++) {
         struct mock_partition *p = &w->cluster.topics->partitions[i];
         int32_t leader = p->replicas[w->cluster.brokers[p->replicas[0] - 1].fenced ? 1 : 0];
+        if (leader != p->leader || w->brokers[leader - 1].started_ms == w->now_ms) {
+            sample_trail_start(&w->partitions[i].watermark_trail, w->now_ms);
+        }
         p->leader_epoch += leader != p->leader;
         p->leader = leader;
     }
+}
+
+/* A new coordinator reads the commits and the runs from the log. */
+static void step_coordinator(struct world *w, int members)
+{
+    struct mock_group *g = w->cluster.groups;
+    int32_t coordinator = mock_coordinator(&w->cluster, g);
+    if (coordinator != w->coordinator || w->brokers[coordinator - 1].started_ms == w->now_ms) {
+        w->coordinator = coordinator;
+        w->loaded_ms = w->now_ms;
+    }
+    if (members > 0 && g->members == 0) {
+        w->runs[w->run_count++ % WORLD_RUNS] = (struct world_run){.joined_ms = w->now_ms};
+    } else if (members == 0 && g->members > 0) {
+        w->runs[(w->run_count - 1) % WORLD_RUNS].left_ms = w->now_ms;
+    }
+    g->members = members;
 }
 
 static void produce(struct world *w, int index)
@@ -186,6 +215,7 @@ static void produce(struct world *w, int index)
     }
     int64_t count = (int64_t)p->unsent;
     if (w->now_ms % w->burst_ms == 0 && count > 0) {
+        sample_log_note(&w->samples, &p->watermark_trail, *end, w->now_ms, w->now_ms);
         *end += count + w->has_markers;
         p->unsent -= (double)count;
     }
@@ -220,6 +250,10 @@ static void commit(struct world *w, int index)
     if (p->position >= 1 && (w->repeats_commits || *committed != (int64_t)p->position)) {
         p->commit_gap_ms = *committed < 0 ? -1 : (int32_t)(w->now_ms - p->commit_ms);
         p->commit_ms = w->now_ms;
+        if (*committed != (int64_t)p->position) {
+            p->advanced_ms = w->now_ms;
+            sample_log_note(&w->samples, &p->commit_trail, *committed, w->now_ms, w->now_ms);
+        }
         *committed = (int64_t)p->position;
     }
 }
@@ -257,7 +291,7 @@ void world_step(struct world *w)
     bool is_in_trouble = false;
     ASSERT(w->steps < WORLD_MAX_STEPS);
     step_brokers(w);
-    g->members = is_empty || g->is_simple ? 0 : w->members;
+    step_coordinator(w, is_empty || g->is_simple ? 0 : w->members);
     g->state = g->members == 0 ? "Empty" : "Stable";
     if (error != g->error) {
         g->error = error;

@@ -2,6 +2,7 @@
  * one group. Times are milliseconds since the start of the simulation. */
 #pragma once
 
+#include "broker/metrics/sample_log.h"
 #include "common/base/buf.h"
 #include "tests/console/mock/cluster_state.h"
 #include "tests/support/rng.h"
@@ -10,6 +11,7 @@
 
 enum { WORLD_BROKERS = 3, WORLD_PARTITIONS = 3, WORLD_STEP_MS = 100, WORLD_MAX_STEPS = 36000 };
 
+/* The last kind also lacks the recent samples and a group's activity. */
 enum world_apis { APIS_KAFKA, APIS_CURRENT, APIS_WITHOUT_PAUSES };
 enum broker_fault { BROKER_HEALTHY, BROKER_FROZEN, BROKER_SLOW, BROKER_FLAPPING, BROKER_DEAD };
 
@@ -44,9 +46,20 @@ struct world_partition {
     double position; /* Of the consumer. */
     int64_t commit_ms;
     int32_t commit_gap_ms;
+    int64_t advanced_ms; /* The first commit of the current offset. */
     int64_t before_reset;
+    struct sample_trail watermark_trail;
+    struct sample_trail commit_trail;
     int32_t ends[WORLD_MAX_STEPS]; /* The log end offset after each step. */
 };
+
+/* The members of one run join and leave together. */
+struct world_run {
+    int64_t joined_ms;
+    int64_t left_ms; /* 0 while it lasts. */
+};
+
+enum { WORLD_RUNS = 8 };
 
 struct world {
     struct rng rng;
@@ -75,13 +88,20 @@ struct world {
 
     struct world_broker brokers[WORLD_BROKERS];
     struct world_partition partitions[WORLD_PARTITIONS];
+    struct world_run runs[WORLD_RUNS]; /* A ring of the latest. */
+    int run_count;
+    int32_t coordinator;
+    int64_t loaded_ms;         /* When it loaded the group. */
+    struct sample_log samples; /* The brokers' own code keeps them. */
+    int sample_requests;       /* Of DescribeStatistics that have asked for them. */
+    int metadata_requests;
     uint8_t metadata_version;
     struct mock_cluster cluster; /* What Kafka's APIs show of all this. */
 };
 
-/* Consecutive seeds go through all kinds of incident. Release w->cluster with mock_cluster_free().
- */
+/* Consecutive seeds go through all kinds of incident. */
 void world_init(struct world *w, uint64_t seed);
+void world_free(struct world *w);
 void world_step(struct world *w);
 int64_t world_random(struct world *w, int64_t min, int64_t max);
 /* Returns the end of the pause that the broker is in at `at_ms`, or `at_ms` if it is running. */

@@ -474,6 +474,8 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
     if (e == ERR_NONE) {
         if (app->driver->polls_on_demand) {
             poll_on_demand(app->session.poll);
+        } else {
+            poll_read_recent_samples(app->session.poll);
         }
         e = session_connect(&app->session, &o->target, text);
         /* This cannot fail, because the poller accepted the same bootstrap addresses. */

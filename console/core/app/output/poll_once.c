@@ -9,6 +9,7 @@
 #include "console/core/model/derive.h"
 #include "console/core/poller/identify_contexts.h"
 #include "console/core/poller/session.h"
+#include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/links.h"
 
@@ -66,6 +67,10 @@ static void continue_or_stop(struct once *o)
         o->announced = true;
         PRINT_ERROR("observing the cluster for up to %lld s more (see --sample and --timeout)",
                     (long long)(left_ms / 1000));
+    }
+    /* Kafka's APIs give a rate only from polls that are apart. */
+    if (model_has_recent_samples(o->session.model)) {
+        poll_hurry(o->session.poll);
     }
     session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS + allowance_ms(o));
     if (o->polls_at_once ||
@@ -184,6 +189,9 @@ static int run_poller(struct once *o, struct poll_scope *scope, const struct mod
     scope->standard_apis = options->target.standard_apis;
     bool shows_service = (scope->parts & services_parts()) != 0;
     scope->services = services_are_configured(scope->services, NULL, NULL) ? scope->services : NULL;
+    if (o->print != NULL || (o->duration_ms != NULL && o->duration_ms != once_quorum_wait_ms)) {
+        poll_read_recent_samples(o->session.poll);
+    }
     poll_set_scope(o->session.poll, scope);
     struct change_notices notices = {0};
     poll_set_annotator(o->session.poll, reports_health ? change_notices_apply : NULL, &notices);

@@ -7,8 +7,12 @@
 #include "console/core/health/group_readiness.h"
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/groups/commit_history.h"
+#include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
+#include "console/core/snapshot/groups/group_type.h"
 #include "console/core/snapshot/links.h"
+#include "console/core/snapshot/totals.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/views/command_target.h"
 
@@ -36,6 +40,50 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
     }
     return (rates && g->lacks_eta) || group_obstacle_is_undecided(g) ||
            (!g->in_outage && group_judge_needs_samples(g));
+}
+
+bool sampling_is_backfilled(const struct model *m, const struct model_group *g)
+{
+    return g->reporter != MODEL_NO_BROKER && !group_type_of(g)->has_share_state &&
+           model_has_recent_samples(m);
+}
+
+/* After a change of leader or coordinator, the status of an old backlog takes a new observation.
+ * After a rebalance nobody can know it yet, because the member has had no time to commit. */
+static bool has_forgotten_backlog(const struct model_group *g)
+{
+    return group_progress_observed_ms(g) < GROUP_MIN_OBSERVED_MS &&
+           g->offsets_read_ms - group_activity_rebalanced_ms(g) >= 2 * GROUP_MIN_OBSERVED_MS &&
+           ARRAY_ANY(o, g->offsets, g->offset_count,
+                     o->lag > 0 && o->progress == MODEL_PROGRESS_UNKNOWN &&
+                         (!model_known(o->lag_ms) || o->lag_ms >= GROUP_MIN_OBSERVED_MS));
+}
+
+/* The screen calls a group ok for 35 s after its consumer has hung. A check must not answer so
+ * while a commit is late, or just after one has left a backlog that may be growing. */
+static bool may_have_begun_to_fail(const struct model *m, const struct model_group *g)
+{
+    bool is_new = model_now_ms(m) - m->first_ms < GROUP_MIN_OBSERVED_MS * 3 / 2 &&
+                  g->lag_trend == MODEL_GROWING;
+    return g->progress == MODEL_KEEPS_UP && !model_sample_is_stale(m, g->offsets_read_ms) &&
+           ARRAY_ANY(
+               o, g->offsets, g->offset_count,
+               o->lag > 0 && o->history != NULL && !model_offset_is_copied(o) &&
+                   ((is_new && o->history->was_busy) ||
+                    g->offsets_read_ms - o->history->lag_since_ms > totals_usual_wait_ms(g, o)));
+}
+
+static bool awaits_group(const struct model *m, const struct model_group *g, bool rates,
+                         bool needs_verdicts, bool is_backfilled)
+{
+    if (!is_backfilled || group_progress_suspects_crash_loop(m, g)) {
+        return needs_samples(m, g, rates);
+    }
+    if (!needs_verdicts) {
+        return has_forgotten_backlog(g) && needs_samples(m, g, false);
+    }
+    bool has_failed = g->progress > MODEL_KEEPS_UP && group_diagnosis_is_problem(g);
+    return (needs_samples(m, g, rates) && (rates || !has_failed)) || may_have_begun_to_fail(m, g);
 }
 
 void sampling_explain_undecided_groups(const struct options *o, const struct model *m)
@@ -67,7 +115,8 @@ static int64_t group_sample_ms(const struct options *o, const struct model_group
     return o->sample_ms * (o->has_default_sample && is_slow ? 2 : 1);
 }
 
-int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group)
+int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group,
+                         bool needs_verdicts)
 {
     enum { GROWTH_SAMPLE_MS = 2000 };
     int64_t needed_ms = 0;
@@ -85,15 +134,18 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     }
     bool rates = group != NULL && !options_is_check(o);
     FOR_EACH(g, m->groups, m->group_count) {
-        if (group == NULL && g->muted) {
+        if (group == NULL ? g->muted : strcmp(group, g->group) != 0) {
             continue;
         }
-        if ((group == NULL || strcmp(group, g->group) == 0) && needs_samples(m, g, rates)) {
+        bool is_backfilled = sampling_is_backfilled(m, g);
+        if (awaits_group(m, g, rates, needs_verdicts || !o->has_default_sample, is_backfilled)) {
             needed_ms = MAX(needed_ms, group_sample_ms(o, g, rates));
         }
         /* Some partitions without a member are a problem only if their lag grows. */
         if (group == NULL && (view == NULL || view->object == &object_cluster) &&
-            g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING) {
+            g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING &&
+            (!is_backfilled ||
+             (g->member_count > 0 && group_progress_observed_ms(g) < GROWTH_SAMPLE_MS))) {
             needed_ms = MAX(needed_ms, MIN(o->sample_ms, GROWTH_SAMPLE_MS));
         }
     }
@@ -117,20 +169,23 @@ static int64_t view_duration_ms(const struct options *o, const struct model *m)
 {
     enum { CLIENT_SAMPLE_MS = 2000, FOLLOWER_SAMPLE_MS = 8000 };
     if (o->command->view->rows == &object_client) {
-        return MAX(MIN(o->sample_ms, CLIENT_SAMPLE_MS),
-                   listing_of(o->command->view)->shows_group_status ? once_sampling_ms(o, m, NULL)
-                                                                    : 0);
+        bool has_rates = o->has_default_sample && model_has_recent_samples(m);
+        return MAX(has_rates ? 0 : MIN(o->sample_ms, CLIENT_SAMPLE_MS),
+                   listing_of(o->command->view)->shows_group_status
+                       ? once_sampling_ms(o, m, NULL, false)
+                       : 0);
     }
     enum cause_object_kind kind = o->command->view->cause_kind;
     if ((kind == CAUSE_PARTITION || kind == CAUSE_TOPIC || kind == CAUSE_LINK) &&
         broker_followers_need_samples(m)) {
-        return MAX(MIN(o->sample_ms, FOLLOWER_SAMPLE_MS), once_sampling_ms(o, m, NULL));
+        return MAX(MIN(o->sample_ms, FOLLOWER_SAMPLE_MS), once_sampling_ms(o, m, NULL, false));
     }
     if ((o->command->view->rows == &object_broker || o->command->view->object == &object_cluster) &&
         !model_quorum_is_lost(m) && once_broker_sampling_ms(o, m, true) > 0) {
-        return MAX(o->sample_ms, once_sampling_ms(o, m, NULL));
+        return MAX(o->sample_ms, once_sampling_ms(o, m, NULL, false));
     }
-    return once_sampling_ms(o, m, o->command->view->object == &object_group ? o->words[0] : NULL);
+    return once_sampling_ms(o, m, o->command->view->object == &object_group ? o->words[0] : NULL,
+                            false);
 }
 
 /* A group's rate needs two commits in each partition, which a slow consumer spaces widely. */

@@ -1,12 +1,20 @@
 /* How long a shell command observes the cluster before it prints. Each function that returns a time
- * is a once_duration, or a part of one. */
+ * is a once_duration, or a part of one.
+ *
+ * With the brokers' recent samples, the first poll already knows what a console that had been
+ * watching would. A command then waits for a group only if it was asked to, or if its broker has
+ * just lost that memory. */
 #pragma once
 
 #include "console/core/app/options.h"
 
 /* Returns the time needed to reach the live screen's conclusions about the quorum and about
- * `group` (NULL for all groups), or 0 if `m` already has them. */
-int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group);
+ * `group` (NULL for all groups), or 0 if `m` already has them. With `needs_verdicts` or --sample,
+ * that includes groups about which the live screen is undecided too. */
+int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group,
+                         bool needs_verdicts);
+/* Returns true if the group's status rests on the brokers' recent samples. */
+bool sampling_is_backfilled(const struct model *m, const struct model_group *g);
 /* Returns the time needed to tell whether the quorum is lost and which links work, or 0 if `m`
  * already shows it. */
 int64_t once_quorum_wait_ms(const struct options *o, const struct model *m);

@@ -4,6 +4,7 @@
 #include "common/wire/node_conditions.h"
 #include "console/core/health/broker_pauses.h"
 #include "console/core/health/broker_slowness.h"
+#include "console/core/model/recent_samples.h"
 #include "console/core/poller/responses/history.h"
 #include "console/core/poller/responses/numbers.h"
 #include "console/core/poller/responses/tiering.h"
@@ -81,22 +82,25 @@ static void compare_samples(struct broker_status *s,
     }
 }
 
-/* Measures the slowest directory's syncs since the last call, including one that has not ended. */
-static void measure_syncs(struct model *draft, struct model_broker *b,
-                          const struct describe_statistics_response *r, int64_t now_ms)
+/* Returns the slowest directory's syncs since the last call, including one that has not ended. The
+ * result has no `dir` if there was none. Otherwise that is in `arena`. */
+static struct past_sync find_slowest_sync(struct broker_counters *c,
+                                          const struct describe_statistics_response_broker *broker,
+                                          const struct describe_statistics_response_sync_reading *r,
+                                          struct arena *arena)
 {
-    struct broker_counters *c = broker_status_set(draft, b)->counters;
     const struct describe_statistics_response_log_dir *slowest = NULL;
     int64_t slowest_ms = -1;
     bool has_baseline = c->dirs_uptime_ms != 0;
     if (has_baseline && untrusted_quantity(r->uptime_ms) - c->dirs_uptime_ms < MIN_WINDOW_MS) {
-        return;
+        return (struct past_sync){0};
     }
     c->dirs_uptime_ms = untrusted_quantity(r->uptime_ms);
-    for (int32_t i = 0; i < MIN(r->broker->log_dirs.count, BROKER_MAX_DIRS); i++) {
-        const struct describe_statistics_response_log_dir *d = &r->broker->log_dirs.items[i];
-        int64_t count = untrusted_quantity(d->sync_latency.count) - c->syncs[i].count;
-        int64_t sum_us = untrusted_quantity(d->sync_latency.sum_us) - c->syncs[i].sum_us;
+    for (int32_t i = 0; i < MIN(MIN(r->log_dirs.count, broker->log_dirs.count), BROKER_MAX_DIRS);
+         i++) {
+        const struct describe_statistics_response_dir_syncs *d = &r->log_dirs.items[i];
+        int64_t count = untrusted_quantity(d->count) - c->syncs[i].count;
+        int64_t sum_us = untrusted_quantity(d->sum_us) - c->syncs[i].sum_us;
         int64_t sync_ms = has_baseline && count > 0 ? sum_us / count / 1000 : -1;
         /* An unfinished write can show that the disk is slow, but not that it is fast. */
         if (sync_ms >= 0 || d->pending_io_ms >= MIN_WINDOW_MS) {
@@ -104,14 +108,31 @@ static void measure_syncs(struct model *draft, struct model_broker *b,
         }
         c->syncs[i].count += count;
         c->syncs[i].sum_us += sum_us;
-        if (d->error_code == 0 && sync_ms > slowest_ms) {
-            slowest = d;
+        if (broker->log_dirs.items[i].error_code == 0 && sync_ms > slowest_ms) {
+            slowest = &broker->log_dirs.items[i];
             slowest_ms = sync_ms;
         }
     }
-    if (slowest != NULL) {
-        broker_add_sync_time(draft, b, wire_str_dup(&draft->arena, slowest->path), slowest_ms,
-                             now_ms);
+    return (struct past_sync){.dir = slowest != NULL ? wire_str_dup(arena, slowest->path) : NULL,
+                              .sync_ms = slowest_ms};
+}
+
+static void measure_syncs(struct model *draft, struct model_broker *b,
+                          const struct describe_statistics_response *r, int64_t now_ms)
+{
+    struct describe_statistics_response_dir_syncs dirs[BROKER_MAX_DIRS];
+    struct describe_statistics_response_sync_reading now = {.uptime_ms = r->uptime_ms,
+                                                            .log_dirs.items = dirs};
+    FOR_EACH(d, r->broker->log_dirs.items, MIN(r->broker->log_dirs.count, BROKER_MAX_DIRS)) {
+        dirs[now.log_dirs.count++] =
+            (struct describe_statistics_response_dir_syncs){.count = d->sync_latency.count,
+                                                            .sum_us = d->sync_latency.sum_us,
+                                                            .pending_io_ms = d->pending_io_ms};
+    }
+    struct past_sync slowest =
+        find_slowest_sync(broker_status_set(draft, b)->counters, r->broker, &now, &draft->arena);
+    if (slowest.dir != NULL) {
+        broker_add_sync_time(draft, b, slowest.dir, slowest.sync_ms, now_ms);
     }
 }
 
@@ -122,6 +143,7 @@ static void read_pauses(struct model *draft, struct model_broker *b,
     struct broker_pauses *pauses = broker_pauses_set(draft, b);
     int64_t started_ms = now_ms - untrusted_quantity(r->uptime_ms);
     pauses->is_self_reported = r->broker->reports_pauses;
+    pauses->has_started_calmly = r->broker->has_started_calmly && r->broker->reports_pauses;
     if (!pauses->is_self_reported) {
         return;
     }
@@ -252,6 +274,45 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);
     measure_syncs(draft, b, r, now_ms);
+}
+
+static struct broker_sample baseline_of(const struct describe_statistics_response_baseline *from)
+{
+    struct broker_sample s = {.uptime_ms = untrusted_quantity(from->uptime_ms),
+                              .bytes = {untrusted_quantity(from->bytes_in),
+                                        untrusted_quantity(from->bytes_out),
+                                        untrusted_quantity(from->replication_bytes_in),
+                                        untrusted_quantity(from->replication_bytes_out)}};
+    add_histogram(&s.latencies[LATENCY_PRODUCE], &from->produce_latency);
+    add_histogram(&s.latencies[LATENCY_REQUEST], &from->request_latency);
+    add_histogram(&s.latencies[LATENCY_LOOP], &from->loop_latency);
+    add_histogram(&s.latencies[LATENCY_FSYNC], &from->sync_latency);
+    return s;
+}
+
+void apply_earlier_readings(struct recent_samples *all, struct model *draft, struct model_broker *b,
+                            const struct describe_statistics_response *r, int64_t now_ms)
+{
+    enum { MAX_READINGS = 32 };
+    struct broker_status *s = broker_status_set(draft, b);
+    /* Each page of a pass has them. */
+    bool is_repeated = ARRAY_ANY(sync, all->syncs, all->sync_count, sync->broker == b->id);
+    if (r->broker->baseline == NULL || is_repeated) {
+        return;
+    }
+    const struct broker_sample sample = sample_of(r, s);
+    s->counters->oldest = baseline_of(r->broker->baseline);
+    compare_samples(s, r->broker, &s->counters->oldest, &sample);
+    AUTO_FREE struct broker_counters *earlier = mem_zalloc(sizeof *earlier);
+    FOR_EACH(reading, r->broker->earlier_syncs.items,
+             MIN(r->broker->earlier_syncs.count, MAX_READINGS)) {
+        struct past_sync sync = find_slowest_sync(earlier, r->broker, reading, &all->arena);
+        sync.broker = b->id;
+        sync.at_ms = now_ms - MAX(sample.uptime_ms - untrusted_quantity(reading->uptime_ms), 0);
+        if (sync.dir != NULL) {
+            *ARENA_PUSH(&all->arena, all->syncs, all->sync_count) = sync;
+        }
+    }
 }
 
 static void read_loop_shares(struct model *draft,

@@ -23,3 +23,10 @@ void apply_node_conditions(struct model *draft, int32_t node,
 /* Adds a report to those that apply_node_conditions() has just set for the node. */
 void apply_derived_condition(struct model *draft, int32_t node, enum node_condition id,
                              const char *detail, int64_t now_ms);
+
+struct recent_samples;
+
+/* After apply_broker_statistics(): starts the broker's rates and latencies at the baseline that it
+ * has sent, and adds its earlier syncs to `all`. */
+void apply_earlier_readings(struct recent_samples *all, struct model *draft, struct model_broker *b,
+                            const struct describe_statistics_response *r, int64_t now_ms);

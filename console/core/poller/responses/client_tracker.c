@@ -118,6 +118,18 @@ static void set_client_counters(struct counter_window *w,
     set_counters(w, values, starts_window);
 }
 
+/* Starts the window at counters that the broker has remembered. */
+static void set_earlier_counters(struct counter_window *w,
+                                 const struct describe_statistics_response_client_counters *from)
+{
+    struct counter_window earlier;
+    if (from != NULL) {
+        set_client_counters(&earlier, from, true);
+        memcpy(w->start, earlier.start, sizeof w->start);
+        memcpy(w->next, earlier.next, sizeof w->next);
+    }
+}
+
 static size_t kept_size(struct wire_str text, size_t max_bytes)
 {
     return text.size > 0 ? utf8_prefix_size(text.data, (size_t)text.size, max_bytes) : 0;
@@ -188,7 +200,7 @@ static void set_report(struct tracked_client *c,
 }
 
 static void apply_client(struct tracked_broker *b,
-                         const struct describe_statistics_response_client *from)
+                         const struct describe_statistics_response_client *from, bool has_recent)
 {
     if (from->slot < 0 || from->slot >= CLIENT_TRACKER_CLIENT_SLOTS) {
         return;
@@ -211,10 +223,12 @@ static void apply_client(struct tracked_broker *b,
     c->error_ms = untrusted_quantity(from->last_error_ms);
     set_client_counters(&(*slot)->counters, &from->counters,
                         is_new && from->created_ms < b->latest_ms);
+    set_earlier_counters(&(*slot)->counters, has_recent ? from->earlier_counters : NULL);
 }
 
 static void apply_partition(struct tracked_broker *b,
-                            const struct describe_statistics_response_client_partition *from)
+                            const struct describe_statistics_response_client_partition *from,
+                            bool has_recent)
 {
     if (from->slot < 0 || from->slot >= CLIENT_TRACKER_PARTITION_SLOTS || from->client_slot < 0 ||
         from->client_slot >= CLIENT_TRACKER_CLIENT_SLOTS || from->partition < 0 ||
@@ -242,6 +256,12 @@ static void apply_partition(struct tracked_broker *b,
     p->active_ms = untrusted_quantity(from->active_ms);
     p->next_offset = MAX(from->next_offset, 0);
     set_counters(&p->counters, values, is_new && from->created_ms < b->latest_ms);
+    const struct describe_statistics_response_client_counters earlier = {
+        .bytes_in = from->earlier_bytes_in,
+        .bytes_out = from->earlier_bytes_out,
+        .records_in = from->earlier_records_in,
+        .records_out = from->earlier_records_out};
+    set_earlier_counters(&p->counters, has_recent ? &earlier : NULL);
 }
 
 static void advance_window(struct counter_window *w)
@@ -279,14 +299,16 @@ void client_tracker_apply(struct client_tracker *t, int32_t broker,
     struct tracked_broker *b = find_broker(t, broker);
     int64_t at_ms = untrusted_quantity(section->uptime_ms);
     bool is_first = b == NULL;
+    bool has_recent = is_first && section->earlier_total != NULL;
     if (is_first) {
+        int64_t start_ms = has_recent ? MIN(untrusted_quantity(section->earlier_ms), at_ms) : at_ms;
         b = MEM_PUSH(t->brokers, t->count, t->capacity);
         *b = (struct tracked_broker){
             .id = broker,
             .incarnation = response->incarnation,
             .latest_ms = INT64_MAX,
-            .start_ms = at_ms,
-            .next_ms = at_ms,
+            .start_ms = start_ms,
+            .next_ms = start_ms,
             .clients = mem_array(CLIENT_TRACKER_CLIENT_SLOTS, sizeof(struct tracked_client *)),
             .partitions =
                 mem_array(CLIENT_TRACKER_PARTITION_SLOTS, sizeof(struct tracked_partition *))};
@@ -296,11 +318,12 @@ void client_tracker_apply(struct client_tracker *t, int32_t broker,
         return;
     }
     set_client_counters(&b->total, &section->total, is_first);
+    set_earlier_counters(&b->total, has_recent ? section->earlier_total : NULL);
     FOR_EACH_ITEM(client, section->clients) {
-        apply_client(b, client);
+        apply_client(b, client, has_recent);
     }
     FOR_EACH_ITEM(partition, section->partitions) {
-        apply_partition(b, partition);
+        apply_partition(b, partition, has_recent);
     }
     b->latest_ms = at_ms;
     b->received_ms = now_ms;

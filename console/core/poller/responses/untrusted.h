@@ -11,7 +11,8 @@
  *   it.
  * - One group: 8 MiB beyond what consuming every partition takes. A larger one shows an error.
  * - DescribeStatistics: 500 pages for each broker and poll, a cursor of 4 KiB, 64 log
- *   directories and 64 histogram buckets. Share groups' deliveries get an eighth of the budget.
+ *   directories and 64 histogram buckets. Share groups' deliveries get an eighth of the budget,
+ *   and the recent samples of the first poll a quarter.
  * - Clients: a snapshot keeps the busiest 1,000 and 10,000 of their partitions, and a recording
  *   100 and 500. A sample of keys reads 2,000 records or 16 MiB.
  * - DescribeLinks: 4,096 links of a node. A poll asks the voters and 32 brokers.

@@ -24,3 +24,15 @@ void lag_history_append(struct model *draft)
         h->lags[h->count++] = is_known ? g->backlog : MODEL_UNKNOWN;
     }
 }
+
+void lag_history_fill(struct model *draft, struct model_group *g, const int64_t *lags, int count)
+{
+    ASSERT(count > 0 && count <= draft->spark_count);
+    if (draft->group_count <= LAG_HISTORY_MAX_GROUPS) {
+        g->lag_history = arena_alloc(&draft->arena, sizeof *g->lag_history);
+        g->lag_history->count = draft->spark_count;
+        for (int i = 0; i < draft->spark_count; i++) {
+            g->lag_history->lags[i] = lags[MIN(i, count - 1)];
+        }
+    }
+}

@@ -15,3 +15,5 @@ struct lag_history {
 
 /* Appends each group's lag. Call it whenever draft->spark_ms gets another time. */
 void lag_history_append(struct model *draft);
+/* Sets a group's lags for the snapshot's first `count` times. Later ones get the last lag. */
+void lag_history_fill(struct model *draft, struct model_group *g, const int64_t *lags, int count);
