@@ -2,6 +2,8 @@
 
 #include "console/core/health/group_progress.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/groups/commit_history.h"
+#include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
 
 const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX])
@@ -123,6 +125,23 @@ struct ranked_group *model_rank_groups(const struct model *m)
     return ranked;
 }
 
+/* Returns when the group's problem began, if its coordinator's times tell that, and otherwise 0. */
+static int64_t find_onset_ms(const struct model_group *g)
+{
+    const struct group_diagnosis *d = group_diagnosis_of(g);
+    const struct model_offset *o = group_diagnosis_offset(g);
+    if (!group_activity_of(g)->is_reported || !group_diagnosis_is_problem(g)) {
+        return 0;
+    }
+    int64_t duration_ms = MAX(d->duration_ms, g->progress >= MODEL_STALLED ? g->waiting_ms : 0);
+    if (duration_ms > 0) {
+        return MAX(g->offsets_read_ms - duration_ms, 1);
+    }
+    return g->progress == MODEL_FALLS_BEHIND && o != NULL && o->history != NULL
+               ? o->history->caught_up_ms
+               : 0;
+}
+
 int model_group_causes(const struct model *m, const struct model_reason *r, struct model_cause *out)
 {
     enum { MAX_CATCHING_UP = 3 };
@@ -136,6 +155,9 @@ int model_group_causes(const struct model *m, const struct model_reason *r, stru
         if ((of_problems ? group_is_behind(g) : group_is_catching_up(g)) &&
             model_group_cause(g, c)) {
             c->since_ms = r->count == 1 ? r->since_ms : 0;
+            if (c->since_ms <= m->first_ms && find_onset_ms(g) != 0) {
+                c->since_ms = find_onset_ms(g);
+            }
             if (model_sample_is_stale(m, g->offsets_read_ms)) {
                 text_add(c->symptoms, " (%s ago)", TEXT_AGE(model_age_ms(m, g->offsets_read_ms)));
             }

@@ -48,7 +48,8 @@ void overview_since_value(const struct row *row, struct cell *c)
     const struct model *m = row->owner;
     bool before = l->cause.since_ms == m->first_ms && l->cause.reason != MODEL_REASON_UNREACHABLE;
     cell_sort_by(c, model_age_ms(m, l->cause.since_ms));
-    if (model_known(c->number) && model_now_ms(m) > m->first_ms) {
+    if (model_known(c->number) &&
+        (model_now_ms(m) > m->first_ms || l->cause.since_ms < m->first_ms)) {
         text_add(c->text, "%s%s", before ? ">" : "", TEXT_AGE(c->number));
     }
 }

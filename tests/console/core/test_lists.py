@@ -75,8 +75,8 @@ def test_a_table_fits_the_terminal(node):
     assert max(map(len, lines)) <= 60 and lines[-1].startswith('__consumer_offsets ')
 
 
-def test_rates_need_a_sample_or_a_watch(node):
-    args = 'topic', 'list', '--filter', 'old rec/s=0', '--columns', 'topic', '--format', 'csv'
+def test_with_kafka_apis_rates_need_a_sample_or_a_watch(node):
+    args = 'topic', 'list', '--filter', 'old rec/s=0', '--columns', 'topic', '--format', 'csv', '--standard-apis'
     _, out, errors = run(node, *args, '--sample', '0')
     assert out == 'topic\n' and 'omits 1 row' in errors
     with start(node, *args, '--watch', '--interval', '0.5') as watch:

@@ -549,6 +549,9 @@ static void test_the_first_frame_has_rates_and_trends(UNUSED void **state)
     assert_true(g->recent_lags.points[SPARKLINE_POINTS - 1] > g->recent_lags.points[1]);
     assert_in_range(g->lag_ms, 2 * MINUTE_MS - 3000, 2 * MINUTE_MS + 3000);
     assert_int_equal(g->lag_trend, MODEL_GROWING);
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    assert_int_equal(model_causes(m, causes), 1);
+    assert_in_range(m->taken_ms - causes->since_ms, 2 * MINUTE_MS - 6000, 2 * MINUTE_MS + 1000);
     model_unref(m);
     world_free(&world);
 }
