@@ -21,11 +21,12 @@ MIN_INPUTS_PER_CPU_SECOND = 100
 # The minimum for the fuzzers whose input drives a whole broker, log, console or TLS handshake: about a third of their measured rate.
 LARGE_FUZZERS = {'fuzz_adopt': 7, 'fuzz_block_principal': 25, 'fuzz_console_responses': 6, 'fuzz_handler_sequences': 3,
                  'fuzz_handlers': 200, 'fuzz_ini': 15, 'fuzz_login': 200, 'fuzz_metrics_tls': 50,
-                 'fuzz_log_recover': 60, 'fuzz_policies': 25, 'fuzz_relay': 25, 'fuzz_restore': 12, 'fuzz_self_healing': 5, 'fuzz_undelete': 12}
+                 'fuzz_log_recover': 60, 'fuzz_policies': 25, 'fuzz_relay': 25, 'fuzz_restore': 12, 'fuzz_self_healing': 5,
+                 'fuzz_shared_entries': 12, 'fuzz_undelete': 12}
 # The number of seeds for each mode of the simulator.
 SIM_MODES = {'--phases': SIM_SEEDS, '--quorum': SIM_SEEDS // 3, '--hung-disk': SIM_SEEDS // 10,
              '--tiering': SIM_SEEDS * 3 // 20, '--producer-expiry': SIM_SEEDS // 30, '--growth': SIM_SEEDS // 15,
-             '--group-resets': SIM_SEEDS // 5,
+             '--group-resets': SIM_SEEDS // 5, '--shared-entries': SIM_SEEDS // 20,
              **{'--link-faults --servers %d' % servers: SIM_SEEDS // 100 + 11 for servers in (3, 5, 6)}}
 
 

@@ -46,6 +46,7 @@ fuzz_target(fuzz_batch SOURCES fuzz_batch.c USES log wire)
 fuzz_target(fuzz_mirror_text SOURCES fuzz_mirror_text.c USES wire base)
 fuzz_target(fuzz_metadata_record SOURCES fuzz_metadata_record.c USES metadata_inspect metadata wire base)
 fuzz_target(fuzz_relay SOURCES fuzz_relay.c ../broker/single_broker_fixture.c USES fuzz_forked server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_shared_entries SOURCES fuzz_shared_entries.c ../broker/single_broker_fixture.c USES fuzz_forked server simenv PkgConfig::CMOCKA)
 fuzz_target(fuzz_block_principal SOURCES fuzz_block_principal.c ../broker/single_broker_fixture.c USES fuzz_forked server simenv PkgConfig::CMOCKA)
 fuzz_target(fuzz_undelete SOURCES fuzz_undelete.c ../broker/single_broker_fixture.c USES fuzz_forked server simenv PkgConfig::CMOCKA)
 fuzz_target(fuzz_restore SOURCES fuzz_restore.c ../broker/tiered_fixture.c ../broker/three_broker_fixture.c

@@ -28,6 +28,7 @@ program(sim
     checkers/acks_zero.c workloads/acks_zero_producer.c
     checkers/growth.c checkers/evacuations.c workloads/evacuation_operator.c
     checkers/planned_outages.c workloads/outage_operator.c
+    checkers/shared_entries.c workloads/entry_consoles.c
     checkers/mirror_topics.c workloads/mirror.c workloads/mirror_application.c workloads/mirror_consumer.c
     workloads/mirror_operator.c workloads/mirror_reporter.c workloads/mirror_share_groups.c workloads/mirror_source.c
   USES metadata_inspect server config client simenv wire env base)
@@ -68,11 +69,12 @@ add_test(NAME sim_healing COMMAND sim --healing --seed 19 --count 2)
 add_test(NAME sim_handovers COMMAND sim --handovers --seed 1 --count 2)
 add_test(NAME sim_mirrors COMMAND sim --mirrors --seed 3 --count 1)
 add_test(NAME sim_evacuations COMMAND sim --evacuations --handovers --seed 1 --count 2)
+add_test(NAME sim_shared_entries COMMAND sim --shared-entries --seed 1 --count 2)
 foreach(script lost-start two-step-repair paused-controller)
   add_test(NAME sim_script_${script} COMMAND sim --script ${script} --seed 8)
   set_tests_properties(sim_script_${script} PROPERTIES TIMEOUT 300)
 endforeach()
-set_tests_properties(sim_short sim_mirrors sim_handovers sim_disaster sim_revert sim_copy sim_full_disks sim_healing sim_disk_loss sim_old_disks sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+set_tests_properties(sim_short sim_shared_entries sim_mirrors sim_handovers sim_disaster sim_revert sim_copy sim_full_disks sim_healing sim_disk_loss sim_old_disks sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
 
 # The quick suite does not build the simulator.
 get_directory_property(tests TESTS)

@@ -34,6 +34,7 @@ struct arguments {
     bool healing;
     bool handovers;
     bool evacuations;
+    bool shared_entries;
     bool dir_moves;
     bool undelete;
     bool disaster;
@@ -111,6 +112,8 @@ static int usage(void)
           "  --healing      provoke self-healing in 4 to 6 brokers; excludes --servers\n"
           "                 (default: 4 of every 23 seeds)\n"
           "  --handovers    aim most faults at handovers (default: some, in half of the clusters)\n"
+          "  --shared-entries  let consoles compete for shared changes (default: 1 of every 11 "
+          "seeds)\n"
           "  --evacuations  evacuate brokers and return their leaders (default: 6 of every 43 "
           "seeds)\n"
           "  --disaster     destroy the cluster, and restore it from the object store\n"
@@ -184,6 +187,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--mirrors", &a->mirrors},
         {"--healing", &a->healing},
         {"--handovers", &a->handovers},
+        {"--shared-entries", &a->shared_entries},
         {"--evacuations", &a->evacuations},
         {"--old-disks", &a->old_disks},
         {"--disaster", &a->disaster},
@@ -372,6 +376,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.mirrors = a->mirrors;
     options.healing = a->healing;
     options.handovers = a->handovers;
+    options.shared_entries = a->shared_entries;
     options.evacuations = a->evacuations;
     options.damage = a->damage;
     options.end_at_loss = a->end_at_loss;

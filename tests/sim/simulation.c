@@ -30,6 +30,7 @@
 #include "tests/sim/faults/segment_backup.h"
 #include "tests/sim/faults/segment_checkpoints.h"
 #include "tests/sim/workloads/disaster.h"
+#include "tests/sim/workloads/entry_consoles.h"
 #include "tests/sim/workloads/evacuation_operator.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/mirrors.h"
@@ -520,6 +521,17 @@ static void choose_evacuations(struct simulation *run, const struct simulation_o
     }
 }
 
+/* A disaster loses the metadata. */
+static void choose_shared_entries(struct simulation *run, const struct simulation_options *options)
+{
+    enum { PERIOD_SEEDS = 11 };
+    bool is_drawn = options->seed % PERIOD_SEEDS == PERIOD_SEEDS - 1;
+    if (has_usual_faults(options) && run->disaster == NULL &&
+        (options->shared_entries || is_drawn)) {
+        simulation_add_actor(run, entry_consoles_new(run));
+    }
+}
+
 /* The checkers of a disaster know a fixed set of topics. */
 static void choose_mirrors(struct simulation *run, const struct simulation_options *options)
 {
@@ -622,6 +634,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     add_actors(run, generation > 0);
     choose_handover_faults(run, options);
     choose_evacuations(run, options);
+    choose_shared_entries(run, options);
     start_servers(run);
 }
 

@@ -15,7 +15,7 @@
 #include "tests/sim/stats.h"
 #include "tests/sim/workloads/client.h"
 
-enum { SERVERS_MAX = 8, ACTORS_MAX = 47, TOPICS_MAX = 3, PARTS_MAX = CLIENT_HISTORY_PARTS_MAX };
+enum { SERVERS_MAX = 8, ACTORS_MAX = 48, TOPICS_MAX = 3, PARTS_MAX = CLIENT_HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define SERVER_SECOND_DIR   "/data/b"
@@ -370,6 +370,7 @@ struct simulation_options {
     bool mirrors;                              /* Run mirrors with every seed. */
     bool healing;                              /* Provoke self-healing with every seed. */
     bool handovers;                            /* Aim most faults at handovers. */
+    bool shared_entries;                       /* Let consoles compete for shared changes. */
     bool evacuations;                          /* Evacuate brokers and return their leaders. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool undelete;                             /* Undelete topics with every seed. */

@@ -206,9 +206,6 @@ static enum kafka_error check_creation(struct alteration *self)
     const struct controller *controller = self->controller;
     int32_t node_id = mixed_cluster_find_kafka_node(controller);
     node_id = node_id >= 0 ? node_id : mixed_cluster_find_previous_node(controller);
-    if (self->request->expected_version != 0) {
-        return refuse_missing(self);
-    }
     if (node_id >= 0) {
         return ERR_FAIL(&self->why, KAFKA_UNSUPPORTED_VERSION,
                         "the cluster stores no changes, mutes or notes while node %" PRId32
@@ -302,6 +299,10 @@ static enum kafka_error put_entry(struct alteration *self, bool has_content)
 
 static enum kafka_error plan_write(struct alteration *self)
 {
+    if (self->row == nullptr &&
+        (self->request->expected_version != 0 || self->request->objects.count == 0)) {
+        return refuse_missing(self);
+    }
     bool has_content = self->row == nullptr || self->request->body.size >= 0;
     const char *fault = strlen(self->principal) > SHARED_NAME_MAX_BYTES
                             ? "the principal's name is too long for a shared entry"
