@@ -27,7 +27,7 @@ enum {
     SHARED_LOGIN_MAX_BYTES = 255,
     SHARED_NAME_MAX_BYTES = 1024, /* Of an object, and of a principal. */
     SHARED_SUMMARY_MAX_BYTES = 4096,
-    SHARED_NOTE_MAX_BYTES = 500, /* The summary of a note or a mute. */
+    SHARED_NOTE_MAX_BYTES = 280, /* The summary of a note or a mute. */
     SHARED_LISTED_OBJECTS_MAX = 8,
     /* Sizes count the rows as they are stored, which is about twice the bytes of a request. An
      * entry counts as at least 1 KiB. */

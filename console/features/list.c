@@ -13,6 +13,7 @@
     X(clients)                                                                                     \
     X(settings)                                                                                    \
     X(changes)                                                                                     \
+    X(notes)                                                                                       \
     X(security)                                                                                    \
     X(records)                                                                                     \
     X(schemas)                                                                                     \

@@ -18,6 +18,9 @@ void real_session_close(struct session *s) __asm__("__real_session_close");
 
 #define EMPTY_GROUPS "DescribeGroups.groups.members=0 DescribeGroups.groups.group_state=Empty"
 #define NOT_EVACUATED "DescribeSelfHealing.maintenance=0 DescribeSelfHealing.evacuations=0"
+#define LISTED_NOTE                                                                                \
+    "ListSharedEntries.entries.id=t1 ListSharedEntries.entries.kind=2 "                            \
+    "ListSharedEntries.entries.objects.resource_type=2 ListSharedEntries.is_unchanged=0"
 #define DYNAMIC_QUORUM                                                                             \
     "ApiVersions.supported_features.name=kraft.version "                                           \
     "ApiVersions.finalized_features.name=kraft.version "                                           \
@@ -105,6 +108,10 @@ const struct console_command console_commands[] = {
      WIRE_ALTER_PARTITION_REASSIGNMENTS, NULL},
     {"topic truncate --filter t0 --confirm t0", WIRE_DELETE_RECORDS, NULL},
     {"group reset classic earliest t0 --confirm classic --timeout 2", WIRE_RESET_OFFSETS, NULL},
+    {"note list --format json", WIRE_LIST_SHARED_ENTRIES, LISTED_NOTE},
+    {"note add topic=t0 text", WIRE_ALTER_SHARED_ENTRY, NULL},
+    {"note delete t1", WIRE_ALTER_SHARED_ENTRY, LISTED_NOTE},
+    {"topic mute t0", WIRE_ALTER_SHARED_ENTRY, NULL},
 };
 const size_t console_commands_count = ARRAY_LENGTH(console_commands);
 

@@ -63,6 +63,10 @@ def check_block(node):
     assert 'User:blocked' in node.run('user list --blocked --format json')
 
 
+def check_note(node):
+    assert 'remembered' in node.run('note list')
+
+
 def check_backup(node):
     node.run('backup restore backed --as copy remote.backup.target.ms=-1')
     assert node.values('copy') == numbered('backed', 12)
@@ -81,6 +85,7 @@ CHECKS = {
     'held': check_held,
     'policy': check_policy,
     'block': check_block,
+    'note': check_note,
     'backup': check_backup,
 }
 

@@ -70,6 +70,7 @@ def store_topics(node):
         assert conn.delete_records('plain', 0, 2) == 0
         assert conn.set_broker_config('1', 'log.cleaner.io.max.bytes.per.second', '7654321') == 0
     node.commit('billing', 'plain', 7)
+    node.run('note add topic=plain remembered')
 
     node.run('topic create compact 1 1 cleanup.policy=compact min.cleanable.dirty.ratio=0 segment.ms=1')
     for number in range(12):

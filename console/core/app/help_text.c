@@ -337,7 +337,8 @@ static void man_files(struct bytes *to)
     man_term(to, "$XDG_STATE_HOME/barnabas/plans/",
              "the plan of each change, saved before it starts so that an interrupted change can be "
              "continued or undone");
-    man_term(to, "$XDG_STATE_HOME/barnabas/muted-groups.json", "the muted groups of each cluster");
+    man_term(to, "$XDG_STATE_HOME/barnabas/muted-groups.json, muted-topics.json",
+             "the groups and topics of each cluster that are muted on this machine only");
     man_term(to, "$XDG_STATE_HOME/barnabas/history/",
              "the cluster state recorded during the last hour, up to 64 MB, for playback; it "
              "contains no record keys, record values or configs");

@@ -1,5 +1,7 @@
 #include "console/core/snapshot/shared_entries.h"
 
+#include "console/base/time_format.h"
+
 const struct shared_entries *shared_entries_of(const struct model *m)
 {
     static const struct shared_entries none;
@@ -10,6 +12,22 @@ const struct shared_entry *shared_entry_find(const struct model *m, const char *
 {
     const struct shared_entries *entries = shared_entries_of(m);
     return ARRAY_FIND(entry, entries->items, entries->count, str_equal(entry->id, id));
+}
+
+const struct shared_entry *shared_entry_find_latest(const struct model *m, enum shared_kind kind,
+                                                    const struct shared_object *object)
+{
+    const struct shared_entries *entries = shared_entries_of(m);
+    return ARRAY_FIND(entry, entries->items, entries->count,
+                      shared_entry_is_about(entry, kind, object));
+}
+
+char *shared_entry_text(const struct shared_entry *entry, int64_t now_ms, char out[TEXT_MAX])
+{
+    return text_format(out, "%s by %s at %s%s%s", entry->kind == SHARED_MUTE ? "muted" : "note",
+                       shared_writer_text(&entry->author, TEXT_BUFFER),
+                       time_format_near(entry->author.time_ms, now_ms, TEXT_BUFFER),
+                       entry->summary[0] != '\0' ? ": " : "", entry->summary);
 }
 
 struct shared_object shared_object_of(enum acl_resource_type type, const char *name)
@@ -60,8 +78,12 @@ char *shared_writer_text(const struct shared_writer *writer, char out[TEXT_MAX])
 {
     text_format(out, "%.40s%s%.46s", writer->login, writer->login[0] != '\0' ? "@" : "",
                 writer->host);
+    /* A writer chooses its login, which must not pass for the host and the principal after it. */
+    for (char *at = strchr(out, ' '); at != nullptr; at = strchr(at, ' ')) {
+        *at = '_';
+    }
     if (!str_equal(writer->principal, "User:ANONYMOUS")) {
-        text_add(out, " as %s", writer->principal);
+        text_add(out, " as %.100s", writer->principal);
     }
     return out;
 }

@@ -60,6 +60,12 @@ const struct shared_entries *shared_entries_of(const struct model *m);
 /* Returns NULL if the snapshot lacks the entry. */
 const struct shared_entry *shared_entry_find(const struct model *m, const char *id);
 
+/* Returns the newest mute or note of the object, or NULL. */
+const struct shared_entry *shared_entry_find_latest(const struct model *m, enum shared_kind kind,
+                                                    const struct shared_object *object);
+/* Writes "muted by ana@10.0.0.5 at 03:42:10", or "note by ... at 03:42:10: TEXT". Returns `out`. */
+char *shared_entry_text(const struct shared_entry *entry, int64_t now_ms, char out[TEXT_MAX]);
+
 /* Borrows `name`, which for the cluster is "" or a broker's id. */
 struct shared_object shared_object_of(enum acl_resource_type type, const char *name);
 /* Returns true if the entry is of this kind, and `object` is its only object. */

@@ -39,6 +39,7 @@ static const struct key_binding table[] = {
     {INPUT_DELETE, "delete", "delete the selected object", {KEY_CTRL('d')}, 9},
     {INPUT_DESCRIBE, "describe", "show the object's settings, or else its details", {'d'}, 7},
     {INPUT_EVENTS, "events", "list the events of the broker, topic, partition or group", {'E'}, 8},
+    {INPUT_NOTE, "note", "leave a note on the group, topic, broker or cluster", {'#'}, 0},
     {INPUT_UNDO, "undo", "preview the undo of the selected change, or of the last one", {'u'}, 10},
     {INPUT_PICK_LEADER,
      "leader",

@@ -72,12 +72,6 @@ static const struct command commands[] = {
      "instance id",
      .action = &action_group_remove_member, .confirm = "GROUP for all",
      .example = "billing billing-3"},
-    {"group mute", "GROUP", "stop reporting the problems of a retired group on this machine",
-     .run = mute_group_run, .prompt = mute_group_prompt, .example = "billing"},
-    {"group mute --off", "GROUP", "the same as group unmute", .run = mute_group_run_unmute,
-     .prompt = mute_group_prompt_unmute, .example = "billing"},
-    {"group unmute", "GROUP", "report a muted group's problems again", .run = mute_group_run_unmute,
-     .prompt = mute_group_prompt_unmute, .example = "billing"},
     {.name = nullptr},
 };
 
@@ -136,11 +130,8 @@ static const struct row_action menu[] = {
     {KINDS(&object_group), "show the topology", "group describe --topology {id}",
      .find_obstacle = require_topology},
 
-    {KINDS(&object_group), "mute its problems", .line = "group mute {id}", .takes_marks = true,
-     .position = 550},
-    {KINDS(&object_group), "unmute its problems", .line = "group unmute {id}", .takes_marks = true},
     {KINDS(&object_group), "edit a setting", "group alter {id} ", .input = INPUT_EDIT,
-     .takes_marks = true},
+     .takes_marks = true, .position = 551},
     {KINDS(&object_group), "create a share group", .line = "group reset --create-share "},
     {KINDS(&object_group), "delete the group", "group delete {id}", .input = INPUT_DELETE,
      .takes_marks = true},
@@ -171,7 +162,6 @@ const struct feature feature_groups = {
                 {"Groups", 30, "Members", .view = &view_group_members},
                 {"Groups", 40, "Tasks", &view_group_tasks, .is_available = has_tasks}),
     .menu = menu,
-    .task = &mute_group_task,
     .bundle = BUNDLE_LISTINGS({"groups.json", "group list", false}),
     .json_sections = json_sections,
 };

@@ -11,7 +11,3 @@ extern const struct view_ops view_groups, view_group, view_group_members, view_g
 extern const struct object_kind object_member;
 
 void groups_summarize(const struct view *v, struct object_summary *out);
-/* `group mute` and `group unmute` at the prompt, and the task that saves their request. */
-void mute_group_prompt(struct ui *ui, const struct command_call *call);
-void mute_group_prompt_unmute(struct ui *ui, const struct command_call *call);
-extern const struct screen_task mute_group_task;

@@ -21,6 +21,7 @@
 #include "console/core/text/causes.h"
 #include "console/core/text/harms.h"
 #include "console/features/overview/commands.h"
+#include "console/features/overview/problem_notes.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */
@@ -342,6 +343,10 @@ static void print_causes(const struct model *m, const struct target *t)
                c->cause_distance > 0 ? TEXT_FORMAT("%s ", harms_glyph(next)) : "",
                TEXT_SAFE(model_cause_text(c, TEXT_BUFFER)), c->remedy[0] == '\0' ? "" : "; ");
         print_advice(c->remedy, t, stdout);
+        const struct shared_entry *note = problem_notes_find(m, c);
+        if (note != NULL) {
+            printf("%-8s  %s\n", "", TEXT_SAFE(shared_entry_text(note, model_now_ms(m), TEXT_BUFFER)));
+        }
     }
 }
 

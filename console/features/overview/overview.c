@@ -17,6 +17,7 @@
 #include "console/core/text/summary_fields.h"
 #include "console/features/overview/hot_partition.h"
 #include "console/features/overview/overview_internal.h"
+#include "console/features/overview/problem_notes.h"
 #include "console/features/overview/screens.h"
 
 DEFINE_ROW_TEST(has_problem, struct overview_line, it->cause.reason != MODEL_REASON_NONE)
@@ -102,6 +103,20 @@ static void add_hot_partition(struct view *v, struct overview_line *l)
     }
 }
 
+/* A shell command prints the cluster's notes above the table. */
+static void add_cluster_note(struct view *v, struct overview_line *l)
+{
+    const struct shared_entry *note = problem_notes_find_on_cluster(v->model);
+    if (note != NULL && v->is_on_screen) {
+        l->opens = view_named("notes");
+        l->cause.severity = MODEL_HEALTH_OK;
+        text_add(l->cause.what, "%s", shared_writer_text(&note->author, TEXT_BUFFER));
+        text_add(l->cause.symptoms, "%s", note->summary);
+        l->cause.since_ms = note->author.time_ms;
+        table_add(&v->table, (struct row){{"note", 0}, l, v->model});
+    }
+}
+
 /* Returns the partition at whose next record the line's group is stuck, or NULL. */
 static const struct model_offset *find_stuck_offset(const struct model *m,
                                                     const struct model_cause *c)
@@ -149,9 +164,11 @@ static void load(struct view *v)
         l->cause = causes[i];
         l->opens = detail_view(&l->cause);
         l->remedy = choose_remedy(v->model, l);
+        l->note = problem_notes_find(v->model, &l->cause);
         table_add(&v->table, (struct row){{l->cause.what, OVERVIEW_CAUSE_ROW}, l, v->model});
     }
     add_hot_partition(v, &o->hot_line);
+    add_cluster_note(v, &o->note_line);
     add_totals(v, o->lines + o->cause_count);
     if (v->is_on_screen) {
         overview_load_flows(v, o);

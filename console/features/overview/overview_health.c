@@ -3,6 +3,7 @@
 
 #include "console/core/health/group_causes.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/shared_entries.h"
 #include "console/core/snapshot/totals.h"
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
@@ -18,6 +19,7 @@ enum {
     KEY_GAP_CELLS = 2,
     MAX_TEXT_ROWS = 3,
     MAX_REMEDY_ROWS = 8,
+    MAX_NOTE_ROWS = 2,
     USUAL_NOTICES = 6,
     BRIEF_NAME_CELLS = 30,
     TALL_VIEW_ROWS = 40 /* The first notice is shown in full even before the cursor moves. */
@@ -30,7 +32,7 @@ struct entries {
         const struct model_cause *cause;
         int full_rows; /* With all symptoms and the remedy. */
         int rows;      /* 0 if the cause is not shown. */
-    } at[MODEL_MAX_CAUSES + 1];
+    } at[MODEL_MAX_CAUSES + 2];
     int count;
     int problems; /* The number of entries before the first notice. */
     int selected; /* -1 if the cursor is not on a cause. */
@@ -128,7 +130,7 @@ static int draw_keys(const struct overview_line *l, struct screen *s, int row, i
 
 /* Draws a problem's text, remedy and keys, and returns the number of rows. Only counts them if `s`
  * is NULL. */
-static int draw_in_full(const struct overview_line *l, struct screen *s, struct area area,
+static int draw_in_full(const struct model *m, const struct overview_line *l, struct screen *s, struct area area,
                         bool selected)
 {
     char text[TEXT_MAX];
@@ -150,6 +152,11 @@ static int draw_in_full(const struct overview_line *l, struct screen *s, struct 
     rows += cells > free_cells(text, last);
     if (rows <= area.rows) {
         draw_keys(l, s, area.row + rows - 1, last.column + last.columns, selected);
+    }
+    if (l->note != NULL && rows < area.rows) {
+        last = (struct area){area.row + rows, last.column, MIN(area.rows - rows, MAX_NOTE_ROWS),
+                             remedy_area.columns};
+        rows += panel_draw_text(s, last, STYLE_NORMAL, shared_entry_text(l->note, model_now_ms(m), text));
     }
     return MIN(rows, area.rows);
 }
@@ -232,12 +239,12 @@ static void draw_entry(const struct view *v, const struct entry *e, const struct
     if (selected) {
         screen_put(s, area.row, area.column, STYLE_EMPHASIS, text_is_utf8() ? "\u25b8" : ">");
     }
-    draw_in_full(&l, s, area, selected);
+    draw_in_full(v->model, &l, s, area, selected);
     if (is_harm(c)) {
         screen_put(s, area.row, area.column + SEVERITY_CELLS, style, harms_glyph(next));
     } else {
         screen_put(s, area.row, area.column + 2, style,
-                   l.partition != NULL ? "traffic" : model_severity_name(c->severity));
+                   l.partition != NULL ? "traffic" : c->reason == MODEL_REASON_NONE ? "note" : model_severity_name(c->severity));
         screen_restyle(s, area.row, right.column, MIN(text_cells(c->what), right.columns), style);
     }
     overview_since_value(&v->table.rows[v->table.shown[e->index]], &since);
@@ -247,7 +254,7 @@ static void draw_entry(const struct view *v, const struct entry *e, const struct
 
 static void list_entries(const struct table *t, int columns, struct entries *out)
 {
-    struct area unlimited = {.rows = MAX_TEXT_ROWS + MAX_REMEDY_ROWS, .columns = columns};
+    struct area unlimited = {.rows = MAX_TEXT_ROWS + MAX_REMEDY_ROWS + MAX_NOTE_ROWS, .columns = columns};
     out->count = 0;
     out->selected = -1;
     for (int notices = 0; notices < 2; notices++) {
@@ -260,7 +267,7 @@ static void list_entries(const struct table *t, int columns, struct entries *out
                     shorten_names(t->model, *l, text_area(unlimited, c).columns);
                 out->selected = i == t->selected ? out->count : out->selected;
                 out->at[out->count++] = (struct entry){
-                    i, c, MAX(draw_in_full(&brief, NULL, unlimited, is_harm(c)), 1), 0};
+                    i, c, MAX(draw_in_full(t->model, &brief, NULL, unlimited, is_harm(c)), 1), 0};
             }
         }
     }

@@ -22,6 +22,7 @@ struct overview_line {
     bool is_total;
     const struct view_ops *opens;
     struct overview_remedy remedy;
+    const struct shared_entry *note; /* On the cause's object, or NULL. */
     const struct model_partition *partition; /* The hot partition, or NULL. */
     const struct overview_flow *flow;        /* NULL, like `topic`, unless the row is a flow. */
     const char *topic;
@@ -49,6 +50,7 @@ struct overview {
     struct overview_line *lines; /* The causes, and then the totals. */
     int cause_count;
     struct overview_line hot_line;
+    struct overview_line note_line; /* Its text is the cluster's note. */
     struct overview_ranking brokers; /* By severity of their problems. */
     int flow_topic_count;            /* Including those that have no row. */
     /* The most important first: the problems in the chart's time, its other events, and the

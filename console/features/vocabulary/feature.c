@@ -116,6 +116,9 @@ static const struct command_phrase phrases[] = {
     {"group silence|ignore", "group mute"},
     {"group unsilence", "group unmute"},
     {"group mute cancel", "group unmute"},
+    {"topic silence", "topic mute"},
+    {"topic unsilence", "topic unmute"},
+    {"group|topic|broker|cluster note|annotate|comment", "note add"},
 
     {"acl grant|allow", "acl create"},
     {"acl revoke", "acl delete"},

@@ -15,6 +15,9 @@ WRITES = {'topic produce': ('{topic} --key private private', 'Produce records to
           'topic copy': ('{topic} {topic} --key private --confirm {topic}', 'Produce records to .* from'),
           'group mute': ('g', 'Mute group g'),
           'group unmute': ('g', 'Unmute group g'),
+          'topic mute': ('{topic}', 'Mute topic'),
+          'topic unmute': ('{topic}', 'Unmute topic'),
+          'note add': ('group=g private', 'Add a note on group g'),
           'cluster restart': ('--exec no-such-program-{{id}} --allow-outage --confirm cluster', 'Rolling restart')}
 # These run actions, each of which is journaled (app/action_steps.h), or write only local files.
 OTHERS = {'broker retire', 'user provision', 'cluster init', 'mirror promote'}
@@ -22,6 +25,8 @@ OTHERS = {'broker retire', 'user provision', 'cluster init', 'mirror promote'}
 OTHERS |= {'cluster continue-restart', 'cluster end-outage'}
 # A service has no operator's journal. The destination's audit log has its changes.
 OTHERS |= {'mirror run'}
+# It needs the id of a note, and is journaled as `note add` is.
+OTHERS |= {'note delete'}
 READS = r'(\S+ (list|describe|check|export|consume|tail|what-if|bundle)( --\S+)?|change forget|help|completion)'
 
 

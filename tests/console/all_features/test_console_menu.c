@@ -11,6 +11,7 @@
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/security.h"
+#include "console/core/snapshot/shared_entries.h"
 #include "console/core/snapshot/storage/damage.h"
 #include "console/core/snapshot/storage/set_aside_report.h"
 #include "console/core/snapshot/transactions.h"
@@ -113,6 +114,10 @@ static void show_busy_cluster(void)
     static struct model_connector connector = {.id = "orders", .type = "sink"};
     static struct model_connect connect = {.connectors = &connector, .connector_count = 1};
     static struct model_backlog backlog = {.producer_id = 7};
+    static struct shared_object cluster = {ACL_CLUSTER, .broker = MODEL_NO_BROKER};
+    static struct shared_entry note = {"n1", SHARED_NOTE, .author = {"User:a", "h", "a", 1},
+                                       .summary = "text", &cluster, 1};
+    static struct shared_entries shared = {.is_read = true, .items = &note, .count = 1};
     struct model *m = model_copy(model);
     struct model_group *g = model_find_group(m, "workers");
     model_find_partition(m, "orders", 0)->replicas[1].adding = true;
@@ -122,6 +127,7 @@ static void show_busy_cluster(void)
     *backup_restores(m) = (struct backup_restores){&restore, 1};
     connect_facts_of(m)->polled = &connect;
     m->healing = &healing;
+    m->shared = &shared;
     g->type = "streams";
     for (struct model_offset *o = g->offsets; o < g->offsets + g->offset_count; o++) {
         o->progress = MODEL_BLOCKED;

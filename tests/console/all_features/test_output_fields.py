@@ -57,6 +57,8 @@ OTHERS = [
     'topic copy orders copies',
     'group mute billing',
     'group unmute billing',
+    'topic mute orders',
+    'note add cluster text',
     'topic alter orders retention.ms=1h --dry-run',
     'group reset billing earliest --dry-run',
     'topic truncate orders --dry-run',

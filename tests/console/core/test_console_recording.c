@@ -135,7 +135,7 @@ static void test_unknown_and_missing_fields(void **state)
     (void)state;
 
     static const char snapshot[] = "\x64\x00"                     /* Time 100, no conditions. */
-                                   "\xf0\x01\x05"                 /* Tag 60: a number. */
+                                   "\xec\x01\x05"                 /* Tag 59: a number. */
                                    "\xf5\x01"                     /* Tag 61: a flag. */
                                    "\xfa\x01\x02xy"               /* Tag 62: a string. */
                                    "\xff\x01\x02\x04\x07\x00\x00" /* Tag 63: two structs. */

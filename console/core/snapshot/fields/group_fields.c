@@ -369,7 +369,7 @@ struct field_table group_fields = STORED_TABLE(
         "The longest recent time between two commits, or `null` if it is not known yet")},
     {AT(in_outage), JSON("blocked_by_outage", FLAG,
         "True if a partition that the members consume or commit to is unavailable")},
-    {AT(muted), JSON("muted", FLAG, "True after `group mute`, which prints `{group, muted}`")},
+    {AT(muted), JSON("muted", FLAG, "True after `group mute`")},
     {AT(members), .get = get_members, OUTPUT("members", LIST, "members", "The members")},
     {AT(offsets), .get = get_offsets,
         JSON("offsets", LIST,

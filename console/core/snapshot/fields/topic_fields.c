@@ -213,6 +213,7 @@ struct field_table topic_fields = STORED_TABLE(
         "`offline`")},
     {AT(error),
         JSON("error", TEXT, "Kafka's error name, if the topic is listed but cannot be described")},
+    {AT(muted), JSON("muted", FLAG, "True after `topic mute`")},
     {DERIVED(get_topic_rate), COLUMN("rate_milli", RECORD_RATE, "rec/s")},
     {DERIVED(get_topic_traffic_in), COLUMN("traffic_in", BYTE_RATE, "bytes/s")},
     {DERIVED(get_topic_bytes_out), COLUMN("traffic_out", BYTE_RATE, "bytes out")},
