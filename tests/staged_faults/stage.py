@@ -123,8 +123,8 @@ class Stage:
         return (self.poison and words[:4] == ['group', 'skip', self.group.name, '%s:%d' % (self.group.topic.name, self.poison[0])] and
                 (words[4] == 'OFFSET' or int(words[4]) <= self.poison[1]))
 
-    def execute(self, *words):
-        return self.deployment.ask(shlex.join([*words, '--timeout', '30']))
+    def execute(self, *words, timeout_s=30):
+        return self.deployment.ask(shlex.join([*words, '--timeout', str(timeout_s)]))
 
     @property
     def advice(self):
@@ -154,6 +154,9 @@ class Stage:
         committed = self.deployment.committed_offsets(group.name).get((group.topic.name, partition), offset)
         words = 'group', 'skip', group.name, '%s:%d' % (group.topic.name, partition), str(offset), '--confirm', group.name
         done = self.execute(*words)
+        if done.status != 0 and 'with a longer --timeout' in done.stdout + done.stderr:  # A killed member has a session of 45 s.
+            self.notes.append('repeated the skip')
+            done = self.execute(*words, timeout_s=120)
         if done.status != 0 and not is_often_empty and re.search(r'[Ss]top\b.*(consumers|members|instances)', done.stdout + done.stderr):
             self.notes.append('stopped for the skip')
             count = group.stop()

@@ -60,7 +60,8 @@ class Watch:
         return any(name in text for name in [*exposed, *(finding.subject for finding in self.failing)])
 
     def raise_alarm(self, place, text, evidence=''):
-        self.miss('FAILED', f'a false alarm in {place}: {text}', evidence, key=(place, subject_of(text)))
+        subject = 'an idle group' if any(name in text for name in self.idle) else subject_of(text)
+        self.miss('FAILED', f'a false alarm in {place}: {text}', evidence, key=(place, subject))
 
     def judge_verdict(self, place, text, since, reports_applications=False):
         is_warning = self.is_strict and text.startswith(WARNINGS) and not self.restarting(since)

@@ -69,7 +69,7 @@ def expired_records(stage):
     writer, age_s = choose_writer(stage, topic), topic.retention_s + log_uniform(stage.random, DAY / 24, 400 * DAY)
     is_in_seconds = stage.choose('timestamps in seconds', 'old events') == 'timestamps in seconds'
     writer.clock = lambda: time.time() / 1000 if is_in_seconds else time.time() - age_s
-    yield unusual('records_expired', '{topic} arrive already expired', writer, 0)
+    yield unusual('records_expired', '{topic} gets expired records', writer, 0)
     writer.clock = time.time
 
 
