@@ -86,7 +86,7 @@ endfunction()
 
 # Each test is labelled with the name of its folder, for ctest -L.
 foreach(dir support unit broker real_and_simulated_io scenarios sim fuzz bench/cloud bench/log
-    bench/failover bench/placement bench/suite integration console service lint)
+    bench/failover bench/history bench/placement bench/suite integration console service lint)
   set(CMAKE_DIRECTORY_LABELS ${dir})
   add_subdirectory(${dir})
 endforeach()
