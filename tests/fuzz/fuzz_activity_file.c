@@ -1,5 +1,5 @@
 /* Fuzzes the reader of the activity store's files. The input is read as a whole file, and then as
- * a sequence of bodies that get valid checksums. A byte before each gives its type and its size.
+ * a sequence of bodies that get valid checksums. Two bytes before each give its size and its type.
  *
  * Whatever loads must stay within the budget, keep working, and load again without damage. */
 #include "broker/history/activity_file.h"
@@ -61,9 +61,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     LOCAL_WIRE_OUT(sealed);
     bytes_append(&raw, data, size);
     check_file(&raw);
-    for (size_t at = 0; at < size;) {
-        uint8_t head = data[at++];
-        size_t length = MIN((size_t)(head >> 1) * 4, size - at);
+    for (size_t at = 0; at + 2 <= size;) {
+        size_t head = wire_load_be(data + at, 2);
+        at += 2;
+        size_t length = MIN(head >> 1, size - at);
         wire_put_i32(&sealed, (head & 1) != 0 ? MAGIC_HEADER : MAGIC_RECORD);
         wire_put_i32(&sealed, (int32_t)length);
         wire_put_i32(&sealed, (int32_t)crc32c(data + at, length));

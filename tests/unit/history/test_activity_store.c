@@ -277,6 +277,28 @@ static void test_damage_loses_one_record_and_is_marked(UNUSED void **state)
     activity_store_free(store);
 }
 
+/* Never change this file: every later release must read it. */
+static void test_first_format_still_loads(UNUSED void **state)
+{
+    uint8_t data[4096];
+    FILE *file = fopen(SOURCE_DIR "/tests/fuzz/corpus/fuzz_activity_file/first-format", "re");
+    if (file == nullptr) {
+        fail_msg("the stored file is missing");
+        return;
+    }
+    LOCAL_BYTES(content);
+    bytes_append(&content, data, fread(data, 1, sizeof data, file));
+    assert_int_equal(fclose(file), 0);
+    struct activity_load load = {.max_bytes = MIB};
+    activity_file_decode(&load, 0, &content);
+    assert_int_equal(load.damaged_bytes, 0);
+    struct activity_record record = record_of(load.store, 0, load.header.now_ms);
+    assert_int_equal(record.week_ago_records, 5000);
+    assert_true(has_writer(&record, "g"));
+    assert_int_equal(activity_store_find_group(load.store, wire_str("g")), 1);
+    activity_store_free(load.store);
+}
+
 static void test_many_gaps_stay_marked(UNUSED void **state)
 {
     struct activity_store *store = activity_store_new(MIB, START_MS);
@@ -306,6 +328,7 @@ TEST_MAIN()
         cmocka_unit_test(test_idle_record_expires_and_frees_its_bytes),
         cmocka_unit_test(test_smaller_budget_marks_what_it_drops),
         cmocka_unit_test(test_damage_loses_one_record_and_is_marked),
+        cmocka_unit_test(test_first_format_still_loads),
         cmocka_unit_test(test_many_gaps_stay_marked),
     };
     int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
