@@ -34,7 +34,9 @@ def create(conn, names, partitions):
     assignments = [dict(PartitionIndex=index, BrokerIds=[1 + index % 2]) for index in range(partitions)]
     for chunk in chunks(names):
         topics = [dict(Name=name, NumPartitions=-1, ReplicationFactor=-1, Assignments=assignments) for name in chunk]
-        assert not any(topic['ErrorCode'] for topic in conn.call('CreateTopics', 4, TimeoutMs=120000, Topics=topics)['Topics'])
+        assert not any(
+            topic['ErrorCode'] for topic in conn.call('CreateTopics', 4, TimeoutMs=120000, Topics=topics)['Topics']
+        )
 
 
 def write(conn, names):
@@ -84,19 +86,25 @@ def main(topic_count=10000, seconds=300):
             cluster.until('a coordinator', lambda: commit(conn, names[0]))
             assert all(commit(conn, name) for name in names)
         topics = json.loads(cluster.command('topic', 'list', '--format', 'json'))
-        pairs = ''.join(f'{topic["topic_id"]} group-{topic["topic"]}\n' for topic in topics if topic['topic'].startswith('orders'))
+        pairs = ''.join(
+            f'{topic["topic_id"]} group-{topic["topic"]}\n' for topic in topics if topic['topic'].startswith('orders')
+        )
 
         node.stop(600)
         for file in Path(node.data).glob('.barnabas-activity-*'):
             file.unlink()
         empty_mib = resident_mib_after_start(cluster)
         node.stop(600)
-        subprocess.run([f'{BUILD}/tests/bench/history/write_full_activity', node.data], input=pairs, text=True, check=True)
+        subprocess.run(
+            [f'{BUILD}/tests/bench/history/write_full_activity', node.data], input=pairs, text=True, check=True
+        )
         full_mib = resident_mib_after_start(cluster)
         busy_percent = measure_cpu_percent(cluster, names, seconds)
 
         disk_mib = sum(file.stat().st_size for file in Path(node.data).glob('.barnabas-activity-*')) / 2**20
-        print(f'CPU time: {busy_percent - idle_percent:.2f} % of a core ({idle_percent:.2f} % without, {busy_percent:.2f} % with)')
+        print(
+            f'CPU time: {busy_percent - idle_percent:.2f} % of a core ({idle_percent:.2f} % without, {busy_percent:.2f} % with)'
+        )
         print(f'Memory: {full_mib - empty_mib:.1f} MiB; disk: {disk_mib:.1f} MiB')
 
 

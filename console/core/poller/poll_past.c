@@ -7,37 +7,14 @@
 
 #include "common/wire/statistics.h"
 #include "console/base/clock.h"
+#include "console/core/poller/past_reads.h"
 #include "console/core/poller/poller_internal.h"
-#include "console/core/poller/responses/past_merge.h"
 #include "console/core/snapshot/broker_status.h"
 
 enum {
-    OVERVIEW_EVERY_MS = 4000,
-    DETAILS_EVERY_MS = 15000,
-    UNOFFERED_EVERY_MS = 60000,
-    READ_BYTES_PER_MS = 500, /* A large cluster is read less often. */
-    MAX_PAGES = 32,          /* Of all brokers, for each of them. */
-    BUDGET_DIVISOR = 8,      /* Of the snapshot's. */
+    MAX_PAGES = 32,     /* Of all brokers, for each of them. */
+    BUDGET_DIVISOR = 8, /* Of the snapshot's. */
     ALL_SERIES = (1 << ACTIVITY_SERIES_COUNT) - 1
-};
-
-struct past_read {
-    struct cluster_past *result;
-    struct past_merge *merge; /* NULL between two reads. */
-    struct arena arena;
-    struct describe_statistics_request_past query;
-    uint64_t round;
-    uint64_t began_ms; /* As returned by uv_now(). */
-    int64_t pause_ms;  /* Until the next read. */
-    int64_t bytes;
-    int pages_left;
-};
-
-struct past_poll {
-    struct past_read overview;
-    struct past_read details;
-    struct uuid wanted[ACTIVITY_NAMES_MAX];
-    int32_t wanted_count;
 };
 
 static bool is_by_name(const struct describe_statistics_request_past *query)
@@ -110,21 +87,6 @@ static void begin_read(struct poll *p, struct past_read *read,
     }
 }
 
-static void end_read(const struct poll *p, struct past_read *read, int64_t every_ms)
-{
-    if (read->merge == nullptr) {
-        return;
-    }
-    struct cluster_past *result = past_merge_finish(read->merge, p->draft);
-    read->merge = nullptr;
-    if (result != nullptr) {
-        past_unref(read->result);
-        read->result = result;
-    }
-    read->pause_ms = read->result != nullptr ? MAX(every_ms, read->bytes / READ_BYTES_PER_MS)
-                                             : UNOFFERED_EVERY_MS;
-}
-
 static bool is_due(const struct poll *p, const struct past_read *read)
 {
     return read->round == 0 || p->on_demand || p->is_refresh ||
@@ -153,20 +115,6 @@ void poll_past_want_topic(struct poll *p, const struct model_topic *t)
     }
 }
 
-static bool is_new_name(const char *name, const char *current)
-{
-    return name != nullptr && (current == nullptr || !str_equal(name, current));
-}
-
-bool poll_past_lacks_details(const struct poll *p, const struct poll_scope *scope)
-{
-    if (p->past == nullptr || p->past->overview.result == nullptr) {
-        return false;
-    }
-    return is_new_name(scope->past_topic, p->scope.past_topic) ||
-           is_new_name(scope->past_group, p->scope.past_group);
-}
-
 static void request_details(struct poll *p)
 {
     struct past_poll *past = p->past;
@@ -183,23 +131,7 @@ static void request_details(struct poll *p)
     }
 }
 
-static void attach(struct cluster_past **to, struct cluster_past *past)
-{
-    past_unref(*to);
-    *to = past_ref(past);
-}
-
-void poll_past_publish(struct poll *p)
-{
-    if (p->past != nullptr) {
-        end_read(p, &p->past->overview, OVERVIEW_EVERY_MS);
-        end_read(p, &p->past->details, DETAILS_EVERY_MS);
-        attach(&p->draft->past, p->past->overview.result);
-        attach(&p->draft->past_details, p->past->details.result);
-    }
-}
-
-void poll_past_begin_stage(struct poll *p, enum stage stage)
+void poll_past_request(struct poll *p, enum stage stage)
 {
     const struct poll_scope *scope = &p->scope;
     bool wants_overview =
@@ -221,25 +153,7 @@ void poll_past_begin_stage(struct poll *p, enum stage stage)
                                                                        << ACTIVITY_RECORDS_RECENT};
             begin_read(p, &p->past->overview, &query);
         }
-    } else if (stage == STAGE_LEADERS) {
-        poll_past_publish(p);
     } else if (stage == STAGE_FOLLOWERS) {
         request_details(p);
-    }
-}
-
-static void free_read(struct past_read *read)
-{
-    past_merge_free(read->merge);
-    past_unref(read->result);
-    arena_free(&read->arena);
-}
-
-void poll_past_free(struct poll *p)
-{
-    if (p->past != nullptr) {
-        free_read(&p->past->overview);
-        free_read(&p->past->details);
-        MEM_FREE_AND_NULL(p->past);
     }
 }

@@ -8,7 +8,7 @@
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
 #include "console/core/feature.h"
-#include "console/core/poller/poll_past.h"
+#include "console/core/poller/past_reads.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/links.h"
 
@@ -166,6 +166,7 @@ static void request_links(struct poll *p)
 static void begin_leaders(struct poll *p)
 {
     int32_t active;
+    past_reads_publish(p);
     poll_statistics_confirm(p);
     bool brokers_known =
         !p->is_refresh && p->metadata_round != p->round && poll_is_unchanged(p, MODEL_CLUSTER);
@@ -199,7 +200,6 @@ static void begin_leaders(struct poll *p)
 
 void poll_stage_begin(struct poll *p, enum stage stage)
 {
-    poll_past_begin_stage(p, stage);
     switch (stage) {
     case STAGE_CLUSTER:
         request_cluster(p);

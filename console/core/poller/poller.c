@@ -14,7 +14,7 @@
 #include "console/core/model/derive.h"
 #include "console/core/model/rate_and_lag_trends.h"
 #include "console/core/poller/local_mutes.h"
-#include "console/core/poller/poll_past.h"
+#include "console/core/poller/past_reads.h"
 #include "console/core/poller/poller_internal.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/freshness.h"
@@ -308,7 +308,7 @@ static void publish(struct poll *p)
     poll_review_healing(p);
     done->awaits_links = poll_wants_links(p) && done->parts[MODEL_LINKS].read_ms == 0;
     done->timeline = timeline_ref(history_poll_merge(&p->history, done));
-    poll_past_publish(p);
+    past_reads_publish(p);
     services_apply(p->services, done, false);
     local_mutes_apply(p->muted, done);
     if (p->annotate != NULL) {
@@ -801,7 +801,7 @@ void poll_free(struct poll *p)
     transaction_scan_free(&p->transactions.scan);
     poll_statistics_free(&p->statistics);
     history_poll_free(&p->history);
-    poll_past_free(p);
+    past_reads_free(p);
     arena_free(&p->round_arena);
     mem_free(p->late);
     model_unref(p->draft);
@@ -855,7 +855,7 @@ void poll_set_scope(struct poll *p, struct poll_scope *scope)
 {
     bool starts_survey = scope->survey_id != 0 && scope->survey_id != p->scope.survey_id;
     if (starts_survey ||
-        (!p->paused && (scope_has_unread(p, scope) || poll_past_lacks_details(p, scope)))) {
+        (!p->paused && (scope_has_unread(p, scope) || past_reads_lacks_details(p, scope)))) {
         poll_now(p);
     }
     poll_scope_free(&p->next_scope);

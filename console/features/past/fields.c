@@ -76,7 +76,8 @@ GETTER(get_stall_kind, past_stall_name(it->kind))
 GETTER(get_stall_end, it->is_ongoing ? 0 : it->until_ms)
 GETTER(get_stall_usual, past_stall_is_usual(PARENT(group_day)->past, it))
 static struct field_table stall_fields = TABLE(
-    {DERIVED(get_stall_kind), JSON("kind", TEXT, "`stuck`, `crash-looping` or `without consumers`")},
+    {DERIVED(get_stall_kind), JSON("kind", TEXT,
+        "`stuck`, `crash-looping` or `without consumers`")},
     {MEMBER(from_ms), JSON("from_ms", TIME, "When records began to wait")},
     {DERIVED(get_stall_end), JSON("until_ms", TIME_OR_0, "`null` while it lasts")},
     {MEMBER(topic), JSON("topic", TEXT,

@@ -36,7 +36,8 @@ static void write_topics(struct activity_store *store, int64_t at_ms)
 static void sample_groups(struct activity_store *store, int64_t at_ms)
 {
     FOR_EACH(pair, pairs, pair_count) {
-        struct activity_position position = {pair->topic_id, .offset = at_ms, .end_offset = at_ms + 9};
+        struct activity_position position = {pair->topic_id, .offset = at_ms,
+                                             .end_offset = at_ms + 9};
         struct activity_group_sample sample = {pair->group, .owner = 1, .member_count = 1,
                                                .positions = &position, .position_count = 1};
         activity_store_add_sample(store, &sample, at_ms);
