@@ -31,9 +31,11 @@ def chunks(names):
 
 
 def create(conn, names, partitions):
-    assignments = [dict(PartitionIndex=index, BrokerIds=[1 + index % 2]) for index in range(partitions)]
+    assignments = [{'PartitionIndex': index, 'BrokerIds': [1 + index % 2]} for index in range(partitions)]
     for chunk in chunks(names):
-        topics = [dict(Name=name, NumPartitions=-1, ReplicationFactor=-1, Assignments=assignments) for name in chunk]
+        topics = [
+            {'Name': name, 'NumPartitions': -1, 'ReplicationFactor': -1, 'Assignments': assignments} for name in chunk
+        ]
         assert not any(
             topic['ErrorCode'] for topic in conn.call('CreateTopics', 4, TimeoutMs=120000, Topics=topics)['Topics']
         )
@@ -43,15 +45,15 @@ def write(conn, names):
     """Returns true if every topic has taken a record."""
     errors = 0
     for chunk in chunks(names):
-        data = [dict(Name=name, PartitionData=[dict(Index=0, Records=RECORD)]) for name in chunk]
+        data = [{'Name': name, 'PartitionData': [{'Index': 0, 'Records': RECORD}]} for name in chunk]
         response = conn.call('Produce', 3, Acks=-1, TimeoutMs=60000, TopicData=data)
         errors += sum(topic['PartitionResponses'][0]['ErrorCode'] != 0 for topic in response['Responses'])
     return errors == 0
 
 
 def commit(conn, name):
-    offsets = [dict(PartitionIndex=index, CommittedOffset=0) for index in range(PARTITIONS)]
-    topics = [dict(Name=name, Partitions=offsets)]
+    offsets = [{'PartitionIndex': index, 'CommittedOffset': 0} for index in range(PARTITIONS)]
+    topics = [{'Name': name, 'Partitions': offsets}]
     response = conn.call('OffsetCommit', 8, GroupId='group-' + name, GenerationIdOrMemberEpoch=-1, Topics=topics)
     return response['Topics'][0]['Partitions'][0]['ErrorCode'] == 0
 
@@ -102,9 +104,7 @@ def main(topic_count=10000, seconds=300):
         busy_percent = measure_cpu_percent(cluster, names, seconds)
 
         disk_mib = sum(file.stat().st_size for file in Path(node.data).glob('.barnabas-activity-*')) / 2**20
-        print(
-            f'CPU time: {busy_percent - idle_percent:.2f} % of a core ({idle_percent:.2f} % without, {busy_percent:.2f} % with)'
-        )
+        print(f'CPU time: {busy_percent - idle_percent:.2f} % of a core, in addition to {idle_percent:.2f} %')
         print(f'Memory: {full_mib - empty_mib:.1f} MiB; disk: {disk_mib:.1f} MiB')
 
 
