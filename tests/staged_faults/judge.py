@@ -42,7 +42,7 @@ class Judge(Watch):
                     if at > self.fault_at + KEPT_S and re.search(r'\b%d\b.*idle' % len(self.idle), cause['description'])]
         if finding.key:
             return [(at, cause) for at, check in self.checks for cause in check['causes']
-                    if cause['key'] == finding.key and finding.subject in cause['description']]
+                    if cause['key'] == finding.key and finding.subject in '{description}: {symptoms}'.format(**cause)]
         return [(at, cause) for at, check in self.checks for cause in check['causes']
                 if cause['group'] == finding.group.name and (diagnosis_of(cause) in finding.diagnoses or not finding.diagnoses)]
 

@@ -49,7 +49,7 @@ def moved_writer(stage):
         topic.writer.connect()
     topic.writer.target = stage.random.choice([topic.name + '_v2', topic.name.replace('-', '_'), topic.name[1:]])
     topic.writer.factor = 1
-    yield unusual('writer_moved', 'moved from {topic} to {target}', topic.writer)
+    yield unusual('writer_moved', 'moved to {target} .*{topic}', topic.writer)
     topic.writer.target = topic.name
 
 
