@@ -35,7 +35,7 @@ class Judge(Watch):
     def reports_of(self, finding):
         """Returns (time, cause in the check) for each output of a command that gives a group the right diagnosis."""
         if finding.diagnoses == ('catching up',):
-            may_lack_time = (self.client, self.protocol) == ('java', 'consumer')  # Its commits are a varying part of a batch ahead.
+            may_lack_time = (self.run.client, self.run.protocol) == ('java', 'consumer')  # Its commits are a varying part of a batch ahead.
             return [(at, None) for at, group in self.descriptions if diagnosis_of(group) == 'catching up' and (group['eta_ms'] or may_lack_time)]
         if finding.diagnoses == ('idle',):
             return [(at, cause) for at, check in self.checks for cause in check['causes']
