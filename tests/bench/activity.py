@@ -1,10 +1,11 @@
 """Measures what the past of topics and groups costs a broker: python3 -m tests.bench.activity [TOPICS [SECONDS]]
 
-Each of the TOPICS (10,000) has ten partitions and a group of its own. Node 1 leads half of the partitions and coordinates all
-groups, so it asks node 2 for the other high watermarks. It gets a past in which every topic and group was always active.
+Each of the TOPICS (10,000) has ten partitions and a group of its own. Node 1 leads half of the partitions and
+coordinates all groups, so it asks node 2 for the other high watermarks. It gets a past in which every topic and group
+was always active.
 
-Its CPU time is measured for SECONDS (300) before it has groups or a past, and again with both. Meanwhile every topic gets a
-record each 30 seconds. The difference includes the samples of all groups and the saves of all files.
+Its CPU time is measured for SECONDS (300) before it has groups or a past, and again with both. Meanwhile every topic
+gets a record each 30 seconds. The difference includes the samples of all groups and the saves of all files.
 """
 
 import contextlib
