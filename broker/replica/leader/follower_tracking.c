@@ -254,8 +254,11 @@ bool replica_advance_high_watermark(struct replica *replica)
     if (end <= replica->high_watermark) {
         return false;
     }
+    /* A leader that starts with a checkpoint of 100 and a log up to 900 has not received 800
+     * records just now. */
     replica_note_change(replica, &replica->manager->watermark_samples, &replica->watermark_trail,
-                        replica->high_watermark);
+                        replica->high_watermark < replica->epoch_start ? -1
+                                                                       : replica->high_watermark);
     replica->high_watermark = end;
     replica_mark_changed(replica);
     log_set_high_watermark(replica->log, end);

@@ -20,13 +20,15 @@ class Node:
         """Returns the command's output, and the number of its Metadata requests."""
 
         def total():
-            return sum(n for series, n in self.endpoint.scrape().items() if 'requests_total{request="Metadata"' in series)
+            return sum(
+                n for series, n in self.endpoint.scrape().items() if 'requests_total{request="Metadata"' in series
+            )
 
         before = total()
         return self.cluster.command(*command.split()), total() - before
 
     def run(self, command):
-        """Returns the output and the number of polls. In a small cluster, each further poll sends one Metadata request."""
+        """Returns the output and the number of polls. Each further poll sends one Metadata request."""
         _, of_one_poll = self.count_requests('topic list --sample 0')
         output, count = self.count_requests(command)
         return output, count - of_one_poll + 1

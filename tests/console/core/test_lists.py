@@ -29,6 +29,8 @@ def node():
     for partition, days in (0, 40), (1, 90):
         cluster.command('topic', 'produce', 'old.v2', '-p', str(partition), '--input-format', 'json',
                         data=json.dumps(dict(value='x', timestamp_ms=now_ms - days * DAY_MS)) + '\n')
+    cluster.broker(1).stop()  # Otherwise it remembers that those records have only just arrived.
+    cluster.broker(1).start()
     cluster.kcat('-P', '-t', 'new.v2', data=b'a\nb\nc\n')
     cluster.kcat('-G', 'billing', '-X', 'auto.offset.reset=earliest', '-e', 'new.v2')
     return cluster
@@ -112,7 +114,7 @@ def test_an_empty_topic_has_a_lower_bound_of_its_idle_time(stop):
     produce_old_record('expired', '0')
     produce_old_record('mixed', '0')
     cluster.until('the expiry', lambda: names(cluster, 'topic', 'expired records=0') and glob.glob(broker.data + '/expired-0/*1.log'))
-    assert names(cluster, 'topic', 'idle>20d') == ['mixed']
+    cluster.until('the end of the writes', lambda: names(cluster, 'topic', 'idle>20d') == ['mixed'])
     getattr(broker, stop)()
     for path in glob.glob(broker.data + '/expired-0/*.log'):
         os.utime(path, (time.time() - 23.5 * 86400,) * 2)
