@@ -3,8 +3,8 @@
  *
  *   write_activity METADATA_DIR [TOPIC_ID CLIENT_ID]...
  *
- * Each line of the input is "WRITER FIRST LAST RECORDS": the pair of arguments with the index WRITER
- * has written that many records at random between two Unix times, in seconds. */
+ * Each line of the input is "WRITER FIRST LAST RECORDS": the pair of arguments with the index
+ * WRITER has written that many records at random between two Unix times, in seconds. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
