@@ -9,7 +9,6 @@ gets a record each 30 seconds. The difference includes the samples of all groups
 """
 
 import contextlib
-import json
 import re
 import subprocess
 import sys
@@ -88,7 +87,7 @@ def main(topic_count=10000, seconds=300):
         with node.connect() as conn:
             cluster.until('a coordinator', lambda: commit(conn, names[0]))
             assert all(commit(conn, name) for name in names)
-        topics = json.loads(cluster.command('topic', 'list', '--format', 'json'))
+        topics = cluster.console('topic list')
         pairs = ''.join(
             f'{topic["topic_id"]} group-{topic["topic"]}\n' for topic in topics if topic['topic'].startswith('orders')
         )
