@@ -29,7 +29,8 @@ module(console_client FOLDERS client client/admin USES console_config acl LINKS 
 module(console_responses FOLDERS core/poller/responses USES console_model console_client wire LINKS PkgConfig::JANSSON)
 module(console_poller FOLDERS core/poller USES console_client console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON Headers::CURL)
 module(console_engine FOLDERS core/engine USES console_poller LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
-module(console_change_journal FOLDERS core/change_journal USES console_engine old_formats LINKS PkgConfig::JANSSON)
+module(console_change_journal FOLDERS core/change_journal USES console_engine old_formats
+  LINKS PkgConfig::JANSSON PkgConfig::LIBUV PkgConfig::ZSTD)
 module(console_executor FOLDERS core/executor USES console_change_journal LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_views FOLDERS core/views USES console_change_journal console_term)
 module(console_ui FOLDERS core/ui USES console_change_journal console_views)

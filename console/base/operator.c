@@ -6,9 +6,13 @@
 
 char *operator_user(char out[TEXT_MAX])
 {
-    const struct passwd *entry = getpwuid(getuid());
-    return entry != nullptr ? text_format(out, "%s", entry->pw_name)
-                            : text_format(out, "uid %u", (unsigned)getuid());
+    static char name[TEXT_MAX]; /* A lookup may ask a directory server. */
+    const struct passwd *entry = name[0] == '\0' ? getpwuid(getuid()) : nullptr;
+    if (name[0] == '\0') {
+        text_format(name, "%s",
+                    entry != nullptr ? entry->pw_name : TEXT_FORMAT("uid %u", (unsigned)getuid()));
+    }
+    return text_format(out, "%s", name);
 }
 
 char *operator_login(char out[TEXT_MAX])

@@ -18,12 +18,12 @@ set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_tests(test_console_poller FOLDERS ${folders} TESTS test_console_poller SOURCES fixtures/fake_cluster.c USES console_features
   LINKS PkgConfig::LIBUV ${FAKE_ADMIN_CLIENT} -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
 set(actions action action_engine action_transitions admin_actions advice elect_bulk move_leaders evacuate_leaders group_skip group_type_actions healing change_journal
-  reassign reassignment_run rebalance reset_offsets reset_offsets_targets resume_undo tiering traffic_balance)
+  reassign reassignment_run rebalance reset_offsets reset_offsets_targets resume_undo shared_change tiering traffic_balance)
 list(TRANSFORM actions PREPEND test_console_)
 unit_tests(console_action_tests FOLDERS ${folders} TESTS ${actions}
   SOURCES fixtures/action_fixture.c fixtures/bulk_action_fixture.c fixtures/command_fixture.c fixtures/group_fixture.c fixtures/screen_fixture.c fixtures/cluster_snapshot_fixture.c
     driver/simulated_clock.c
-  USES ${console} LINKS ${FAKE_ADMIN_CLIENT} PkgConfig::JANSSON)
+  USES ${console} LINKS ${FAKE_ADMIN_CLIENT} PkgConfig::JANSSON PkgConfig::ZSTD)
 
 # This test also links the broker's settings.
 unit_tests(test_console_migration_rules FOLDERS ${folders} TESTS test_console_migration_rules USES console_features config)

@@ -44,6 +44,8 @@ JOURNAL_ENTRIES = '.local/state/barnabas/plans/*.jsonl'
 READING_APIS = re.compile(
     r'ApiVersions|Metadata|FindCoordinator|Sasl.*|(List|Inspect|Read|Relay).*|.*(Describe|Fetch).*'
 )
+# The number of these writes depends on the time that a change takes. test_shared_changes.py checks them.
+STORES_A_CHANGE = re.compile(r'AlterSharedEntry (Operation=1 )?Id="\d{8}-\d{6}-\d\d[a-z]{4}"')
 NODE_SETTINGS = (
     *KAFKA_TIMEOUTS,
     ANY_DISK_USAGE,
@@ -155,9 +157,10 @@ class RequestRecorder(Proxy):
     def take_requests(self, data):
         """Returns the bytes after the last whole request."""
         while len(data) >= (end := 4 + int.from_bytes(data[:4])):
-            if int.from_bytes(data[4:6]) in self.keys:
+            line = format_request(data[4:end]) if int.from_bytes(data[4:6]) in self.keys else None
+            if line is not None and not STORES_A_CHANGE.match(line):
                 with self.lock:
-                    self.changes.append(format_request(data[4:end]))
+                    self.changes.append(line)
             data = data[end:]
         return data
 

@@ -84,6 +84,8 @@ if(TARGET feature_connect)
   fuzz_target(fuzz_connect SOURCES fuzz_connect.c USES console_features PkgConfig::JANSSON)
 endif()
 fuzz_target(fuzz_security_command SOURCES fuzz_security_command.c USES console_features base)
+fuzz_target(fuzz_shared_change SOURCES fuzz_shared_change.c ../console/fixtures/cluster_snapshot_fixture.c
+            USES console_features base PkgConfig::JANSSON PkgConfig::ZSTD)
 fuzz_target(fuzz_operator_files SOURCES fuzz_operator_files.c USES console_features base)
 fuzz_target(fuzz_client_auth SOURCES fuzz_client_auth.c USES console_config sasl_client base)
 fuzz_target(fuzz_regex SOURCES fuzz_regex.c USES regex)

@@ -252,6 +252,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, boo
         return ERR_FAIL(text, ERR_INVALID,
                         "console.ini: section [%s] does not set bootstrap.servers", c->name);
     }
+    t->is_default = t->bootstrap == NULL;
     t->bootstrap = t->bootstrap != NULL ? t->bootstrap : "127.0.0.1:9092";
     return ERR_NONE;
 }

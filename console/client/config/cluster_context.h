@@ -49,6 +49,7 @@ struct target {
     bool address_from_context; /* `bootstrap` comes from the context, not from -b. */
     /* `bootstrap` is the default address, although console.ini has contexts to choose from. */
     bool is_ambiguous;
+    bool is_default; /* Nothing names a cluster, so `bootstrap` is the default address. */
     bool read_only;
     bool auto_creates;  /* --auto-create; see topic_client_refresh(). */
     bool standard_apis; /* The poller must not use DescribeStatistics. */

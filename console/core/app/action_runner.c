@@ -94,6 +94,9 @@ static int64_t poll_timeout_ms(const struct runner *p)
 static void on_response(void *ctx, const struct action_response *response)
 {
     struct runner *p = ctx;
+    if (p->finished) { /* The loop also runs for the journal's last write. */
+        return;
+    }
     action_on_response(p->action, response, clock_ms());
     executor_advance(&p->executor);
     if (action_wants_snapshot(p->action, clock_ms())) {
@@ -345,6 +348,7 @@ static void on_snapshot(void *ctx, const struct model *m)
 static void on_poll_end(void *ctx, const char *why)
 {
     struct runner *p = ctx;
+    change_journal_keep_alive(p->run->journal);
     if (p->run->on_poll != NULL) {
         p->run->on_poll(p->run->ctx);
     }
@@ -477,8 +481,21 @@ static void run_loop(struct runner *p)
                                             p->options->has_timeout ? p->options->timeout_ms : 0};
     poll_set_interval(p->session.poll, POLL_MIN_GAP_MS);
     set_poll_scope(p);
+    if (!p->options->target.standard_apis) {
+        change_journal_begin_sharing(p->run->journal, p->session.client);
+    }
     session_run(&p->session);
+    poll_set_paused(p->session.poll, true);
+    change_journal_end_sharing(p->run->journal);
     executor_free(&p->executor);
+}
+
+void action_runner_print_notice(struct change_journal *journal)
+{
+    const char *notice = change_journal_take_notice(journal, TEXT_BUFFER);
+    if (notice != NULL) {
+        PRINT_ERROR("%s", notice);
+    }
 }
 
 int action_runner_run(struct action_run *run, struct action_spec *spec)
@@ -508,6 +525,7 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
         if (status == RUN_ACTION_DONE && !o->dry_run && p.action->plan.is_declared) {
             change_journal_supersede(run->journal, p.action);
         }
+        action_runner_print_notice(run->journal);
     }
     run->refused = !p.planned || p.start_error.text[0] != '\0';
     if (!p.planned && p.start_error.text[0] == '\0') {

@@ -38,3 +38,5 @@ struct action_run {
  * event loop of its own, and may be called repeatedly. Takes ownership of the contents of `spec`.
  * Returns one of the statuses above. */
 int action_runner_run(struct action_run *run, struct action_spec *spec);
+/* Prints change_journal_take_notice() on standard error. */
+void action_runner_print_notice(struct change_journal *journal);

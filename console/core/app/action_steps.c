@@ -91,7 +91,9 @@ int action_steps_run(const struct options *o, const struct action_step *step)
         struct action_run run = {.options = &patient,
                                  .journal = change_journal_new(),
                                  .confirmed = true,
-                                 .password = step->password};
+                                 .password = step->password,
+                                 .on_poll = step->on_poll,
+                                 .ctx = step->ctx};
         int status = attempt_step(step, &run);
         enum kafka_error error = run.action.last_error;
         bool is_harmless =

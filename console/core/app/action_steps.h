@@ -15,6 +15,8 @@ struct action_step {
     int64_t retry_ms;  /* how long to repeat a refused step, as after a change of the controller */
     /* Kafka's errors that mean that the step has nothing to do. Unused ones are KAFKA_NONE. */
     enum kafka_error harmless_errors[2];
+    void (*on_poll)(void *ctx); /* Runs after each poll, unless it is NULL. */
+    void *ctx;
 };
 
 /* Returns false, with the remedy in `text`, if console.ini or --read-only forbids changes, or if

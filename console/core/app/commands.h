@@ -8,6 +8,8 @@ struct options;
 /* The commands that run one action from the shell. */
 /* Runs the command, prints its plan and outcome, and returns its exit status. */
 int run_action(const struct options *o);
+struct change_journal;
+int run_action_with_journal(const struct options *o, struct change_journal *journal);
 /* Reports a failure that occurred before there was a plan, and returns `status`. */
 int run_action_fail(const struct options *o, int status, const char *message);
 

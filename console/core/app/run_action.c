@@ -191,7 +191,7 @@ static int select_objects(const struct options *o, struct action_spec *spec)
     return status;
 }
 
-static int run_command(const struct options *o, struct change_journal *journal)
+int run_action_with_journal(const struct options *o, struct change_journal *journal)
 {
     struct action_spec spec = {0};
     struct err_text text;
@@ -208,7 +208,10 @@ static int run_command(const struct options *o, struct change_journal *journal)
     enum err e = action_parse_command(&spec, command_for_arguments(c, words, o->word_count).action,
                                       &arguments, clock_ms(), journal, &text);
     if (e != ERR_NONE) {
-        return run_action_fail(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
+        return run_action_fail(o,
+                               e == ERR_INVALID       ? RUN_ACTION_USAGE
+                               : e == ERR_UNREACHABLE ? RUN_ACTION_UNKNOWN
+                                                      : RUN_ACTION_FAILED,
                                text.text);
     }
     int status = o->list.filter != NULL || selects_by_pattern(o) ? select_objects(o, &spec)
@@ -223,7 +226,8 @@ static int run_command(const struct options *o, struct change_journal *journal)
 int run_action(const struct options *o)
 {
     struct change_journal *journal = change_journal_new();
-    int status = run_command(o, journal);
+    change_journal_connect(journal, &o->target, o->timeout_ms);
+    int status = run_action_with_journal(o, journal);
     change_journal_free(journal);
     return status;
 }

@@ -9,6 +9,8 @@
 #include "common/old_formats/old_console_files.h"
 #include "console/base/clock.h"
 #include "console/base/json_strings.h"
+#include "console/base/operator.h"
+#include "console/core/engine/action_ops.h"
 
 #define DIRECT_SUFFIX "w"
 enum { IDS_PER_SECOND = 100 };
@@ -63,6 +65,41 @@ const char *change_file_phase_name(enum action_phase phase)
     };
     ASSERT(phase < ACTION_PHASE_COUNT);
     return names[phase];
+}
+
+json_t *change_file_row(const struct action_plan *plan, const struct action_row *row)
+{
+    json_t *o = json_object();
+    change_file_set(o, "row", json_integer(row - plan->rows));
+    change_file_set(o, "topic", json_text_encode(row->topic));
+    change_file_set(o, "topic_id", json_text_encode(UUID_TEXT(&row->topic_id)));
+    change_file_set(o, "partition", json_integer(row->partition));
+    change_file_set_group_and_dirs(o, row);
+    change_file_set(o, "before", change_file_number(row->before));
+    change_file_set(o, "after", change_file_number(row->after));
+    if ((plan->phases >> ACTION_PHASE_RESOURCE & 1) != 0) {
+        change_file_set(o, "from", json_text_encode(row->from_text));
+        change_file_set(o, "to", json_text_encode(row->to_text));
+    }
+    if ((plan->phases >> ACTION_PHASE_REPLICAS & 1) != 0) {
+        change_file_set(o, "replicas_before", change_file_brokers(row->replicas));
+        change_file_set(o, "replicas_after", change_file_brokers(row->to_replicas));
+    }
+    if (row->detail != NULL) {
+        change_file_set(o, "detail", json_text_encode(row->detail));
+    }
+    if (row->skip_reason != NULL) {
+        change_file_set(o, "skip_reason", json_text_encode(row->skip_reason));
+    }
+    return o;
+}
+
+/* A plan that can be resumed is renumbered in each run. A row that fails its verification, or one
+ * of several requests, may have been applied. */
+bool change_file_lists_failures(const struct action *a)
+{
+    return !a->plan.needs_verification || (a->spec.ops->replay.resume == NULL &&
+                                           a->sent_count == 1 && a->last_error != KAFKA_NONE);
 }
 
 static enum err fail(struct err_text *text, const char *what, const char *path)
@@ -181,8 +218,20 @@ static enum err sync_folder(const char *root, struct err_text *text)
     return e;
 }
 
-enum err change_file_create(const char *root, bool is_direct, char id[ACTION_ENTRY_ID_BYTES],
-                            int *fd, struct err_text *text)
+static char *format_suffix(enum change_id_type type, char out[TEXT_MAX])
+{
+    enum { LETTER_COUNT = 4 };
+    static const char letters[] = "bcdfghjkmnpqrstvxz"; /* They spell no word, and lack the "w". */
+    text_format(out, "%s", type == CHANGE_ID_DIRECT ? DIRECT_SUFFIX : "");
+    uint64_t rest = (uint64_t)operator_new_run_id() / 2;
+    for (int i = 0; type == CHANGE_ID_SHARED && i < LETTER_COUNT; i++, rest /= strlen(letters)) {
+        text_add(out, "%c", letters[rest % strlen(letters)]);
+    }
+    return out;
+}
+
+enum err change_file_create(const char *root, enum change_id_type type,
+                            char id[ACTION_ENTRY_ID_BYTES], int *fd, struct err_text *text)
 {
     char path[STATE_PATH_BYTES];
     LOCAL_ARENA(arena);
@@ -194,8 +243,8 @@ enum err change_file_create(const char *root, bool is_direct, char id[ACTION_ENT
         struct tm utc;
         gmtime_r(&(time_t){number / IDS_PER_SECOND}, &utc);
         size_t size = strftime(id, ACTION_ENTRY_ID_BYTES, "%Y%m%d-%H%M%S", &utc);
-        snprintf(id + size, ACTION_ENTRY_ID_BYTES - size, "-%02d%s", (int)(number % IDS_PER_SECOND),
-                 is_direct ? DIRECT_SUFFIX : "");
+        snprintf(id + size, ACTION_ENTRY_ID_BYTES - size, "-%02d%.4s",
+                 (int)(number % IDS_PER_SECOND), format_suffix(type, TEXT_BUFFER));
         plan_path(root, id, path);
         *fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (*fd >= 0) {
@@ -313,16 +362,22 @@ static int32_t id_of(int64_t n)
     return n >= 0 && n <= INT32_MAX ? (int32_t)n : MODEL_NO_BROKER;
 }
 
-static struct action_brokers brokers_of(struct arena *a, const json_t *o, const char *name)
+struct action_brokers change_file_read_brokers(struct arena *a, const json_t *o, const char *name,
+                                               size_t max_count)
 {
     const json_t *list = json_object_get(o, name);
     size_t count = json_array_size(list);
-    count = MIN(count, ACTION_MAX_REPLICAS);
+    count = MIN(count, max_count);
     int32_t *ids = arena_array(a, count + 1, sizeof *ids);
     for (size_t i = 0; i < count; i++) {
         ids[i] = id_of(json_integer_value(json_array_get(list, i)));
     }
     return (struct action_brokers){ids, (int)count};
+}
+
+static struct action_brokers brokers_of(struct arena *a, const json_t *o, const char *name)
+{
+    return change_file_read_brokers(a, o, name, ACTION_MAX_REPLICAS);
 }
 
 static void read_row(struct change_entry *r, const json_t *o)
@@ -341,6 +396,8 @@ static void read_row(struct change_entry *r, const json_t *o)
         .replicas = brokers_of(arena, o, "replicas_before"),
         .to_replicas = brokers_of(arena, o, "replicas_after"),
         .group = text_or_null(arena, o, "group"),
+        .state =
+            json_is_true(json_object_get(o, "failed")) ? ACTION_ROW_FAILED : ACTION_ROW_PENDING,
     };
     const json_t *dirs = json_object_get(o, "log_dirs");
     struct action_dir_move *moves = arena_array(arena, json_array_size(dirs) + 1, sizeof *moves);
@@ -358,12 +415,12 @@ static void read_row(struct change_entry *r, const json_t *o)
 
 /* Parses the header line of a journal file into `r`. Returns the number of planned changes that the
  * header declares, or -1 if that number is invalid. */
-static int64_t read_head(struct change_entry *r, const json_t *o)
+static int64_t read_head(struct change_entry *r, const json_t *o, int64_t max_rows)
 {
     r->kind = string_of(&r->arena, o, "action");
     r->title = string_of(&r->arena, o, "title");
     r->cluster_id = string_of(&r->arena, o, "cluster_id");
-    r->user = string_of(&r->arena, o, "user");
+    r->user = r->author = string_of(&r->arena, o, "user");
     r->status = string_of(&r->arena, o, "initial_status");
     r->parent = string_of(&r->arena, o, "parent");
     r->undoes = string_of(&r->arena, o, "undoes");
@@ -388,9 +445,10 @@ static int64_t read_head(struct change_entry *r, const json_t *o)
     r->has_healing = json_is_integer(json_object_get(o, "healing_operation"));
     r->healing.operation = (enum healing_operation)(uint8_t)number_of(o, "healing_operation");
     r->healing.trigger = (enum healing_trigger)(uint8_t)number_of(o, "healing_trigger");
-    r->is_forecast = r->has_healing && r->healing.operation == HEALING_START;
+    r->is_forecast = r->has_healing && r->healing.operation == HEALING_START &&
+                     !json_is_true(json_object_get(o, "has_moves"));
     int64_t rows = number_of(o, "rows");
-    bool valid = rows >= 0 && rows <= MAX_ROWS;
+    bool valid = rows >= 0 && rows <= max_rows;
     r->rows = arena_array(&r->row_arena, valid ? (size_t)rows + 1 : 1, sizeof *r->rows);
     return valid ? rows : -1;
 }
@@ -418,8 +476,16 @@ static void read_omissions(struct change_entry *r, const json_t *left_out)
     }
 }
 
-static void read_line(struct change_entry *r, const json_t *o, int64_t *expected_rows,
-                      bool *planned)
+static void read_run(struct change_entry *r, const json_t *o)
+{
+    if (json_is_integer(json_object_get(o, "run"))) {
+        r->run_id = number_of(o, "run");
+        r->run_count++;
+    }
+}
+
+static void read_line(struct change_entry *r, const json_t *o, int64_t max_rows,
+                      int64_t *expected_rows, bool *planned)
 {
     const json_t *end = json_object_get(o, "end");
     const json_t *by = json_object_get(o, "undone_by");
@@ -431,7 +497,7 @@ static void read_line(struct change_entry *r, const json_t *o, int64_t *expected
         json_array_append(r->notes, json_object_get(o, "note"));
     }
     if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
-        *expected_rows = read_head(r, o);
+        *expected_rows = read_head(r, o, max_rows);
     } else if (json_object_get(o, "row") != NULL && r->row_count < *expected_rows) {
         read_row(r, o);
     } else if (json_is_array(moves)) {
@@ -456,12 +522,53 @@ static void read_line(struct change_entry *r, const json_t *o, int64_t *expected
     }
 }
 
+/* A short line can list many of these, and each takes more memory than its text. */
+static int64_t count_list_items(const json_t *o)
+{
+    return (int64_t)(json_array_size(json_object_get(o, "log_dirs")) +
+                     json_array_size(json_object_get(o, "left_out")));
+}
+
+struct change_entry *change_file_parse(const char *text, struct change_file_limits limits)
+{
+    enum { ITEMS_PER_ROW = 8 };
+    bool is_limited = limits.line_bytes > 0;
+    int64_t items_left = ITEMS_PER_ROW * limits.rows;
+    int64_t expected_rows = 0;
+    bool planned = false;
+    struct change_entry *r = change_entry_new();
+    for (const char *line = text, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
+        size_t size = (size_t)(next - line);
+        if (is_limited && (planned || size > limits.line_bytes || items_left < 0)) {
+            break;
+        }
+        json_auto_t *o = json_loadb(line, size, JSON_ALLOW_NUL, NULL);
+        if (o != NULL) {
+            old_console_files_convert_journal_line(o);
+            read_line(r, o, limits.rows, &expected_rows, &planned);
+            read_run(r, o);
+            items_left -= count_list_items(o);
+        } else if (is_limited) {
+            break;
+        }
+    }
+    if (r->rows == NULL || !planned || r->row_count != expected_rows) {
+        RELEASE_AND_NULL(change_entry_free, r);
+    }
+    return r;
+}
+
+struct change_entry *change_file_parse_head(const json_t *head)
+{
+    struct change_entry *r = change_entry_new();
+    read_head(r, head, 0);
+    return r;
+}
+
 enum err change_file_read(const char *root, const char *id, struct change_entry **out,
                           struct err_text *text)
 {
     char path[STATE_PATH_BYTES];
-    int64_t expected_rows = 0;
-    bool planned = false;
     plan_path(root, id, path);
     char *data =
         strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES ? NULL : read_file(path);
@@ -474,25 +581,16 @@ enum err change_file_read(const char *root, const char *id, struct change_entry 
             "action %.60s is not in the change journal; list actions with `barnabas change list`",
             id);
     }
-    struct change_entry *r = change_entry_new();
-    snprintf(r->id, sizeof r->id, "%s", id);
-    for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
-        json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
-        if (o != NULL) {
-            old_console_files_convert_journal_line(o);
-            read_line(r, o, &expected_rows, &planned);
-            json_decref(o);
-        }
-    }
+    struct change_entry *r = change_file_parse(data, (struct change_file_limits){.rows = MAX_ROWS});
     mem_free(data);
-    if (r->rows == NULL || !planned || r->row_count != expected_rows) {
+    if (r == NULL) {
         err_set(text,
                 "the change entry for action %s is incomplete: either the file is damaged, or "
                 "nothing was sent to the cluster",
                 id);
-        change_entry_free(r);
         return ERR_CORRUPT;
     }
+    snprintf(r->id, sizeof r->id, "%s", id);
     *out = r;
     return ERR_NONE;
 }

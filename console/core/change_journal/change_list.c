@@ -2,64 +2,168 @@
 
 #include "console/base/json_strings.h"
 #include "console/core/change_journal/change_file.h"
+#include "console/core/change_journal/shared_change.h"
 #include "console/core/engine/undo.h"
 
-/* Journal files only grow, so an unchanged size means unchanged contents. */
-static enum err read_change(struct change_list *old, const char *root, const char *id, bool in_full,
-                            struct change *c, struct err_text *text)
+static int count_objects(const struct change_entry *r)
 {
-    *c = (struct change){.file_bytes = change_file_bytes(root, id)};
-    FOR_EACH_MUTABLE(known, old->changes, old->count) {
+    return r->is_remote ? r->stored.object_count
+                        : ARRAY_SUM(int, row, r->rows, r->row_count, row->skip_reason == NULL);
+}
+
+static bool is_running(const char *root, const struct change_entry *r)
+{
+    return (r->stored.is_running && !r->stored.is_being_undone) ||
+           (!r->is_remote && (change_file_is_direct(r->id) || r->status[0] == '\0') &&
+            change_file_is_locked(root, r->id));
+}
+
+struct sources {
+    char root[STATE_PATH_BYTES];
+    struct change_list old;
+    char **ids; /* Of the files, newest first. */
+    int id_count;
+    struct change_entry **remote;
+    const char *cluster_id;
+};
+
+static const struct change_entry *find_remote(const struct sources *from, const char *id)
+{
+    struct change_entry **r = from->remote;
+    while (*r != NULL && !str_equal((*r)->id, id)) {
+        r++;
+    }
+    return *r;
+}
+
+/* Journal files only grow, so an unchanged size means unchanged contents. */
+static enum err read_change(struct sources *from, const char *id, struct change *c,
+                            struct err_text *text)
+{
+    const struct change_entry *remote = find_remote(from, id);
+    *c = (struct change){.file_bytes = change_file_bytes(from->root, id)};
+    FOR_EACH_MUTABLE(known, from->old.changes, from->old.count) {
         if (known->entry != NULL && known->file_bytes == c->file_bytes &&
-            strcmp(known->entry->id, id) == 0) {
+            strcmp(known->entry->id, id) == 0 &&
+            known->entry->stored.version == (remote != NULL ? remote->stored.version : 0)) {
             *c = *known;
             known->entry = NULL;
             return ERR_NONE;
         }
     }
-    RETURN_IF_ERROR(change_file_read(root, id, &c->entry, text));
-    c->object_count =
-        ARRAY_SUM(int, row, c->entry->rows, c->entry->row_count, row->skip_reason == NULL);
-    if (!in_full) {
-        change_entry_drop_rows(c->entry); /* A plan can have many thousands. */
+    RETURN_IF_ERROR(change_file_read(from->root, id, &c->entry, text));
+    if (remote != NULL) {
+        shared_change_merge(c->entry, remote);
     }
+    c->object_count = count_objects(c->entry);
+    change_entry_drop_rows(c->entry); /* A plan can have many thousands. */
     return ERR_NONE;
 }
 
-void change_list_update(struct change_list *h, const char *cluster_id, const char *id)
+static void add_files(struct change_list *h, struct sources *from)
 {
-    char root[STATE_PATH_BYTES];
-    LOCAL_ARENA(arena);
-    char **ids = NULL;
-    struct change_list old = *h;
-    *h = (struct change_list){0};
-    int count = change_file_root(root, &h->error) != ERR_NONE ? 0
-                : id != NULL                                  ? 1
-                             : change_file_list(root, &arena, &ids);
-    h->changes = mem_array((size_t)count + 1, sizeof *h->changes);
-    for (int i = 0, listed = 0, direct = 0; i < count; i++) {
+    for (int i = 0, listed = 0, direct = 0; i < from->id_count; i++) {
         struct change *c = &h->changes[h->count];
         struct err_text text;
-        const char *name = id != NULL ? id : ids[i];
-        bool is_direct = change_file_is_direct(name);
+        bool is_direct = change_file_is_direct(from->ids[i]);
         if (listed == CHANGE_LIST_MAX_LISTED || (is_direct && direct == CHANGE_LIST_MAX_DIRECT)) {
             h->older_count++;
             continue;
         }
-        enum err e = read_change(&old, root, name, id != NULL, c, &text);
+        enum err e = read_change(from, from->ids[i], c, &text);
         if (e == ERR_NONE) {
-            c->running = (is_direct || c->entry->status[0] == '\0') &&
-                         change_file_is_locked(root, c->entry->id);
-            c->listed = id != NULL ||
-                        (c->entry->parent[0] == '\0' &&
-                         (cluster_id == NULL || strcmp(cluster_id, c->entry->cluster_id) == 0));
+            c->running = is_running(from->root, c->entry);
+            c->listed =
+                c->entry->parent[0] == '\0' &&
+                (from->cluster_id == NULL || str_equal(from->cluster_id, c->entry->cluster_id));
             *(is_direct ? &direct : &listed) += c->listed;
             h->count++;
-        } else if (id != NULL || e != ERR_CORRUPT) { /* An incomplete plan has sent nothing. */
+        } else if (e != ERR_CORRUPT) { /* An incomplete plan has sent nothing. */
             h->error = text;
         }
     }
-    change_list_free(&old);
+}
+
+DEFINE_ORDER(newest_id_first, char *, strcmp(*b, *a))
+
+/* Takes the entries that have no file, and frees the others. The files keep the order of their ids,
+ * which holds even if the clock was set back. */
+static void add_remote(struct change_list *h, const struct sources *from)
+{
+    int listed = 0;
+    int at = 0;
+    for (struct change_entry **r = from->remote; *r != NULL; r++) {
+        char *id = (*r)->id;
+        bool has_file = ARRAY_SEARCH(&id, from->ids, from->id_count, newest_id_first) != NULL;
+        bool fits = listed < CHANGE_LIST_MAX_LISTED || (*r)->status[0] == '\0';
+        h->older_count += !has_file && !fits;
+        if (has_file || !fits) {
+            change_entry_free(*r);
+            continue;
+        }
+        while (at < h->count && h->changes[at].entry->started_ms > (*r)->started_ms) {
+            at++;
+        }
+        memmove(h->changes + at + 1, h->changes + at,
+                (size_t)(h->count++ - at) * sizeof *h->changes);
+        h->changes[at++] = (struct change){*r, count_objects(*r), .file_bytes = -1,
+                                           .running = is_running(from->root, *r), .listed = true};
+        h->has_remote = true;
+        listed++;
+    }
+    mem_free(from->remote);
+}
+
+/* The view of one change updates it after every key, and a plan can take long to parse. */
+static void read_one(struct change_list *h, struct sources *from, const char *id)
+{
+    struct change *c = h->changes = mem_array(1, sizeof *h->changes);
+    struct change *known = from->old.count == 1 ? from->old.changes : NULL;
+    *c = (struct change){.file_bytes = change_file_bytes(from->root, id),
+                         .listed = true,
+                         .edition = cluster_changes_edition(h->cluster, id)};
+    if (known != NULL && str_equal(known->entry->id, id) && known->file_bytes == c->file_bytes &&
+        known->edition == c->edition) {
+        c->entry = known->entry;
+        known->entry = NULL;
+    } else {
+        struct err_text text;
+        if (cluster_changes_read(h->cluster, from->root, id, &c->entry, &text) != ERR_NONE) {
+            h->error = text;
+            return;
+        }
+    }
+    c->object_count = count_objects(c->entry);
+    c->running = is_running(from->root, c->entry);
+    h->count = 1;
+}
+
+static void read_all(struct change_list *h, struct sources *from)
+{
+    LOCAL_ARENA(arena);
+    size_t remote_count = 0;
+    from->id_count = change_file_list(from->root, &arena, &from->ids);
+    from->remote = cluster_changes_list(h->cluster);
+    while (from->remote[remote_count] != NULL) {
+        remote_count++;
+    }
+    h->changes = mem_array((size_t)from->id_count + remote_count + 1, sizeof *h->changes);
+    add_files(h, from);
+    add_remote(h, from);
+}
+
+void change_list_update(struct change_list *h, const char *cluster_id, const char *id)
+{
+    struct sources from = {.old = *h, .cluster_id = cluster_id};
+    *h = (struct change_list){.cluster = h->cluster};
+    if (change_file_root(from.root, &h->error) == ERR_NONE) {
+        if (id != NULL) {
+            read_one(h, &from, id);
+        } else {
+            read_all(h, &from);
+        }
+    }
+    change_list_free(&from.old);
 }
 
 void change_list_free(struct change_list *h)
@@ -68,7 +172,7 @@ void change_list_free(struct change_list *h)
         change_entry_free(h->changes[i].entry);
     }
     mem_free(h->changes);
-    *h = (struct change_list){0};
+    *h = (struct change_list){.cluster = h->cluster};
 }
 
 const char *change_status(const struct change *c)
@@ -76,13 +180,19 @@ const char *change_status(const struct change *c)
     return c->running ? "running" : c->entry->status[0] != '\0' ? c->entry->status : "interrupted";
 }
 
-const char *change_undo_obstacle(const struct change *c)
+const char *change_progress(const struct change *c)
+{
+    const char *progress = text_or(c->entry->stored.progress, "");
+    return c->entry->status[0] == '\0' && progress[0] != '\0' ? progress : NULL;
+}
+
+const char *change_undo_obstacle(const struct change *c, char out[TEXT_MAX])
 {
     return !c->entry->reversible            ? undo_irreversible_reason(c->entry)
            : c->entry->undone_by[0] != '\0' ? "it has already been undone"
            : undo_changed_nothing(c->entry) ? "it changed nothing"
            : c->running                     ? "it is still running"
-                                            : NULL;
+                                            : undo_find_shared_obstacle(c->entry, out);
 }
 
 static json_t *object_json(const struct action_row *row)
@@ -120,6 +230,11 @@ static json_t *change_json(const struct change *c, bool details)
                     json_text_encode(r->reversible ? NULL : undo_irreversible_reason(r)));
     change_file_set(o, "undone_by",
                     json_text_encode(r->undone_by[0] == '\0' ? NULL : r->undone_by));
+    const struct stored_change *stored = &r->stored;
+    change_file_set(o, "author", json_text_encode(r->author));
+    change_file_set(o, "shared", json_boolean(stored->version != 0));
+    change_file_set(o, "updated_by", json_text_encode(stored->editor));
+    change_file_set(o, "progress", json_text_encode(change_progress(c)));
     if (details) {
         json_t *objects = JSON_ARRAY_OF(item, r->rows, r->row_count, object_json(item));
         change_file_set(o, "changes", objects);

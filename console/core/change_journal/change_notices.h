@@ -1,5 +1,5 @@
-/* Adds to snapshots what only this user's change journal knows: the newest interrupted change, and
- * the brokers that were drained. */
+/* Adds to snapshots what the change journal and the cluster's stored changes say: the newest
+ * interrupted change, and the brokers that this user has drained. */
 #pragma once
 
 #include "console/core/change_journal/change_list.h"
@@ -8,7 +8,9 @@
 struct change_notices {
     struct change_list list;
     struct change_list interrupted; /* That change alone, with its rows. */
+    struct cluster_changes cluster;
     int64_t read_ms;
+    int64_t read_version; /* Of the cluster's changes. */
 };
 
 /* A poll_annotate_fn, whose context is a struct change_notices. It reads the journal at most once

@@ -108,7 +108,7 @@ void action_offer_resume(struct action *a, struct change_entry *entry, const str
     a->preview_id = ++preview_count;
     a->spec.entry = entry;
     text_add(a->plan.title, "Interrupted action: %s", TEXT_SAFE(entry->title));
-    PLAN_DETAIL(&a->plan, "action", "%s, by %s", entry->id, TEXT_SAFE(entry->user));
+    PLAN_DETAIL(&a->plan, "action", "%s, by %s", entry->id, TEXT_SAFE(entry->author));
     const char *progress = change_entry_format_progress(entry, m, TEXT_BUFFER);
     if (progress[0] != '\0') {
         PLAN_DETAIL(&a->plan, "done", "%s", progress);
@@ -255,6 +255,7 @@ static void plan_again(struct action *a, const struct model *m)
     char why[TEXT_MAX] = "";
     bool exists = plan_build(a, &now, m, &a->plan, &error);
     consequences_update(&a->plan, &now);
+    a->plan.lacks_controller = now.lacks_controller;
     if (!is_fresh(a, m, a->confirmed_ms, why)) {
         a->late = m->parts[MODEL_CLUSTER].read_ms - a->confirmed_ms >= ACTION_LATE_MS;
         if (why[0] != '\0') {

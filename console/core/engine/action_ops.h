@@ -103,6 +103,20 @@ struct action_replay {
     /* plan() skips the rows of recreated topics. Otherwise such an entry is refused as a whole. */
     bool checks_topic_ids;
     bool empties_broker; /* Afterwards, spec->broker is ready to be removed. */
+    /* If the undo needs more rights than the change: those of the change, for the rows of the undo.
+     * See rights.h. Default: the rights of the undo. */
+    const struct action_rights *author_rights;
+};
+
+/* What the cluster stores of a change, for everybody who may describe its objects. Choose the most
+ * that can never hold a secret, a record or a local path. Colleagues need SHARES_PLAN to undo or
+ * continue the change. Their console then plans from rows that anybody with the change's rights may
+ * have made up, so `rights` must cover all that a row can make it change, and a row must never
+ * choose a local file, a program or an address to connect to. */
+enum action_sharing {
+    SHARES_NAME,  /* The kind's name, the author and the status. */
+    SHARES_TITLE, /* Also the title. */
+    SHARES_PLAN   /* Also the rows, unless one of them looks like a secret. */
 };
 
 /* All the behaviour of one kind of action, in the order in which the engine uses it. A simple kind
@@ -113,6 +127,7 @@ struct action_replay {
  * `parse`, which calls action_spec_set_kind(). */
 struct action_ops {
     const char *name; /* The name in the change journal, such as "elect". It must never change. */
+    enum action_sharing sharing; /* That of the listed kind applies to all with its name. */
     /* The size of spec->data, which starts zeroed. Default: that of the struct of `parameters`. */
     size_t data_size;
 
@@ -208,6 +223,8 @@ const struct model_broker *action_find_broker(const struct action_spec *spec, co
 #define PLAN_ALLOW(plan, ...) ((plan)->possible = true, text_add((plan)->notice, __VA_ARGS__))
 #define PLAN_NOTHING_TO_DO(plan, ...)                                                              \
     ((plan)->already_applied = true, text_add((plan)->notice, "Nothing to do: " __VA_ARGS__))
+/* Appends the path of a local file to the title. The cluster stores the title without it. */
+void action_add_path(struct action_plan *plan, const char *path);
 /* Returns plan->notice, ready for another sentence. */
 char *action_add_notice(struct action_plan *plan);
 #define PLAN_NOTE(plan, ...) text_add(action_add_notice(plan), __VA_ARGS__)

@@ -126,6 +126,7 @@ struct action_plan {
     /* Why this plan cannot be resumed or undone although its kind can, or NULL. */
     const char *irreversible;
     bool shortens_retention; /* Data that it deletes does not return with an undo. */
+    bool lacks_controller;   /* No active controller has responded lately. */
     bool pending;            /* The plan needs cluster data that is still being fetched. */
     /* The operator confirms a rule instead of a list of rows, because the rows change from one poll
      * to the next. The latest plan runs without another preview. */
@@ -135,6 +136,8 @@ struct action_plan {
     bool is_intent;
     const void *data; /* The kind's own values, in `arena`; neither recorded nor compared. */
     char title[TEXT_MAX];
+    int path_start; /* title[path_start, path_end) is a local path; see action_add_path(). */
+    int path_end;
     /* The name of the object that the plan creates, as its list names it, or NULL. The plan or the
      * spec owns it. It is neither recorded nor compared. */
     const char *created;
@@ -148,7 +151,9 @@ struct action_plan {
     int figure_count;
     const struct survey_needs *survey; /* Not NULL while the figures await their poll. */
     const char *undo_limit;            /* Follows "possible", as in "for 1 day"; or NULL. */
-    /* See rights.h. These four are neither recorded nor compared. */
+    /* See rights.h. These members are neither recorded nor compared. */
+    struct right *rights; /* All that a possible plan needs, in `arena`. */
+    int right_count;
     struct right *unknown_rights; /* In `arena`. Only a request can tell if the user has them. */
     int unknown_right_count;
     bool may_lack_rights; /* The user is known to lack some other right. */

@@ -35,12 +35,12 @@ static struct rest_client *open_service(const struct action *a, int64_t timeout_
     const char *plain = NULL;
     for (size_t i = 0; (plain = rest_client_address(client, i, arena)) != NULL; i++) {
         *server = *server == NULL ? plain : arena_printf(arena, "%s %s", *server, plain);
-        is_allowed = is_allowed || command_list_contains(entry->server, plain);
+        is_allowed = is_allowed || change_entry_is_for_server(entry, plain);
     }
     if (!is_allowed) {
         rest_client_free(client);
         return ERR_FAIL(text, NULL, "action %s was run on another server; set %s to %s", entry->id,
-                        setting, entry->server);
+                        setting, entry->is_remote ? "the URL that its author used" : entry->server);
     }
     return client;
 }

@@ -162,8 +162,13 @@ struct admin admin_request_admin_with(struct admin_request *r,
                                       void (*done)(void *ctx, const struct admin_result *result),
                                       void *ctx)
 {
-    return (struct admin){r->client,        &r->arena,    ADMIN_CLIENT_TIMEOUT_MS,
-                          r->validate_only, .done = done, .ctx = ctx};
+    return (struct admin){r->client,
+                          &r->arena,
+                          ADMIN_CLIENT_TIMEOUT_MS,
+                          r->validate_only,
+                          .done = done,
+                          .ctx = ctx,
+                          .invalid_address = r->is_stopped ? "interrupted" : NULL};
 }
 
 struct admin admin_request_admin(struct admin_request *r, admin_request_read_fn *read)

@@ -36,6 +36,7 @@ struct admin_request {
     int result_count;    /* The number of rows that have a result. */
     int pending;         /* The number of Kafka requests in flight. */
     bool any_sent;       /* At least one of them has reached a broker. */
+    bool is_stopped;     /* The console is ending, so further requests are dropped. */
     int request_count;
     struct rest_client *rest; /* Set by action_rest_send(); owned. */
     struct action_response result;

@@ -2,13 +2,15 @@
 
 #include <jansson.h>
 
+#include "common/base/crc32c.h"
 #include "console/core/engine/action_ops.h"
+#include "console/core/text/command.h"
 
 struct change_entry *change_entry_new(void)
 {
     struct change_entry *r = mem_zalloc(sizeof *r);
-    r->irreversible = r->kind = r->title = r->cluster_id = r->user = r->group = r->topic =
-        r->status = r->undone_by = r->undoes = r->parent = r->server = "";
+    r->irreversible = r->kind = r->title = r->cluster_id = r->user = r->author = r->group =
+        r->topic = r->status = r->undone_by = r->undoes = r->parent = r->server = "";
     r->broker = MODEL_NO_BROKER;
     return r;
 }
@@ -47,12 +49,31 @@ bool change_entry_has_recreated_topic(const struct change_entry *r, const struct
     return false;
 }
 
+int change_entry_compare_objects(const struct checked_object *a, const struct checked_object *b)
+{
+    return a->type != b->type ? COMPARE(b->type, a->type) : strcmp(a->name, b->name);
+}
+
+char *change_entry_digest_server(const char *url, char out[TEXT_MAX])
+{
+    return text_format(out, "%08" PRIx32, crc32c(url, strlen(url)));
+}
+
+bool change_entry_is_for_server(const struct change_entry *r, const char *url)
+{
+    return command_list_contains(r->server,
+                                 r->is_remote ? change_entry_digest_server(url, TEXT_BUFFER) : url);
+}
+
 char *change_entry_format_progress(const struct change_entry *r, const struct model *m,
                                    char out[TEXT_MAX])
 {
     int done = 0;
     int total = 0;
     out[0] = '\0';
+    if (r->is_remote && !r->stored.has_plan) {
+        return text_format(out, "%s", r->stored.progress);
+    }
     if ((r->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) == 0) {
         return out;
     }

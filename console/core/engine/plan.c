@@ -1,5 +1,6 @@
 #include "console/core/engine/plan.h"
 
+#include "console/base/time_format.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/engine/consequences.h"
@@ -146,6 +147,8 @@ static bool review_plan(const struct action *a, struct action_plan *plan, const 
         return ERR_FAIL(text, false, "cannot tell whether a reassignment is in progress: %s",
                         TEXT_SAFE(m->parts[MODEL_REASSIGNMENTS].error));
     }
+    plan->lacks_controller =
+        !has_active_controller(m) || m->parts[MODEL_REASSIGNMENTS].state == MODEL_UNREAD;
     if (plan->already_applied && a->spec.group[0] == '\0' && a->spec.ops->service == NULL &&
         !has_active_controller(m)) {
         plan->already_applied = false;
@@ -176,7 +179,8 @@ bool plan_build(const struct action *a, struct action_plan *plan, const struct m
     /* Refuse to resume or undo an action that was run on a different cluster, because this cluster
      * may have unrelated topics and groups with the same names. */
     if (entry != NULL && strcmp(entry->cluster_id, text_or(m->cluster_id, "")) != 0) {
-        err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
+        err_set(text, "action %s was run on another cluster (%s)", entry->id,
+                TEXT_SAFE(entry->cluster_id));
         return false;
     }
     if (entry != NULL && !a->spec.ops->replay.checks_topic_ids &&
@@ -190,6 +194,10 @@ bool plan_build(const struct action *a, struct action_plan *plan, const struct m
 
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Continue");
+    }
+    if (entry != NULL && entry->is_remote) {
+        PLAN_DETAIL(plan, "made by", "%s, at %s", TEXT_SAFE(entry->author),
+                    time_format_local(entry->started_ms, TEXT_BUFFER));
     }
     if (action_spec_query(&a->spec) != NULL && a->query == NULL) {
         await_query(a, plan, m);

@@ -195,6 +195,13 @@ const struct model_broker *action_find_broker(const struct action_spec *spec, co
     return b;
 }
 
+void action_add_path(struct action_plan *plan, const char *path)
+{
+    plan->path_start = (int)strlen(plan->title);
+    text_add(plan->title, "%s", TEXT_SAFE(path));
+    plan->path_end = (int)strlen(plan->title);
+}
+
 char *action_add_notice(struct action_plan *plan)
 {
     text_add(plan->notice, "%s", plan->notice[0] == '\0' ? "" : " ");

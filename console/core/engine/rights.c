@@ -1,6 +1,7 @@
 #include "console/core/engine/rights.h"
 
 #include "console/core/engine/action_ops.h"
+#include "console/core/engine/change_entry.h"
 #include "console/core/engine/marked.h"
 #include "console/core/text/acl_explanation.h"
 
@@ -19,10 +20,10 @@ void rights_add(struct right_list *list, enum acl_resource_type type, const char
     *ARENA_PUSH(list->arena, list->items, list->count) = (struct right){type, name, operation};
 }
 
-static struct right_list list_rights(const struct action_plan *plan, const struct action_spec *spec,
+static struct right_list list_rights(const struct action_rights *needs,
+                                     const struct action_plan *plan, const struct action_spec *spec,
                                      const struct model *m, struct arena *arena)
 {
-    const struct action_rights *needs = &spec->ops->rights;
     struct right_list list = {arena, .model = m};
     if (needs->on_cluster != 0) {
         rights_add(&list, ACL_CLUSTER, nullptr, needs->on_cluster);
@@ -113,22 +114,30 @@ static bool is_denied(const struct model *m, const struct right *right)
     return right->type != ACL_TOPIC && right->type != ACL_GROUP && is_denied_by_acls(m, right);
 }
 
+static const struct {
+    const char *noun;
+    enum kafka_error code;
+} types[ACL_RESOURCE_TYPES] = {
+    [ACL_TOPIC] = {"topic", KAFKA_TOPIC_AUTHORIZATION_FAILED},
+    [ACL_GROUP] = {"group", KAFKA_GROUP_AUTHORIZATION_FAILED},
+    [ACL_CLUSTER] = {"the cluster", KAFKA_CLUSTER_AUTHORIZATION_FAILED},
+    [ACL_TRANSACTIONAL_ID] = {"transactional id", KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED},
+    [ACL_USER] = {"user", KAFKA_DELEGATION_TOKEN_AUTHORIZATION_FAILED}};
+
+/* Writes, as in "Alter on topic orders", and returns `out`. */
+static char *format_right(const struct right *right, char out[TEXT_MAX])
+{
+    text_format(out, "%s on %s", acl_operation_name((int)right->operation),
+                types[right->type].noun);
+    if (right->type != ACL_CLUSTER) {
+        text_add(out, " %.250s", TEXT_SAFE(right->name));
+    }
+    return out;
+}
+
 void rights_format_refusal(const struct right *first, int other_count, char out[TEXT_MAX])
 {
-    static const struct {
-        const char *noun;
-        enum kafka_error code;
-    } types[ACL_RESOURCE_TYPES] = {
-        [ACL_TOPIC] = {"topic", KAFKA_TOPIC_AUTHORIZATION_FAILED},
-        [ACL_GROUP] = {"group", KAFKA_GROUP_AUTHORIZATION_FAILED},
-        [ACL_CLUSTER] = {"the cluster", KAFKA_CLUSTER_AUTHORIZATION_FAILED},
-        [ACL_TRANSACTIONAL_ID] = {"transactional id", KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED},
-        [ACL_USER] = {"user", KAFKA_DELEGATION_TOKEN_AUTHORIZATION_FAILED}};
-    text_format(out, "Not authorized: this user lacks %s on %s",
-                acl_operation_name((int)first->operation), types[first->type].noun);
-    if (first->type != ACL_CLUSTER) {
-        text_add(out, " %.250s", TEXT_SAFE(first->name));
-    }
+    text_format(out, "Not authorized: this user lacks %s", format_right(first, TEXT_BUFFER));
     if (other_count > 0) {
         text_add(out, ", and %d more right%s", other_count, text_plural(other_count));
     }
@@ -144,20 +153,64 @@ static void refuse(struct action_plan *plan, const char *refusal)
     text_format(plan->notice, "%s", refusal);
 }
 
-void rights_review(struct action_plan *plan, const struct action *a, const struct model *m)
+DEFINE_ORDER(by_object, struct checked_object, change_entry_compare_objects(a, b))
+
+bool rights_were_checked(const struct change_entry *entry, struct right right)
+{
+    /* The undo of a commit may delete the offset, and that of a deletion commits it. */
+    enum { MOVES_OFFSETS = 1 << ACL_READ | 1 << ACL_DELETE };
+    struct checked_object key = {(int)right.type,
+                                 .name = right.type == ACL_CLUSTER ? "" : right.name};
+    const struct checked_object *object =
+        ARRAY_SEARCH(&key, entry->stored.objects, entry->stored.checked_count, by_object);
+    int32_t wanted = 1 << right.operation;
+    wanted = right.type == ACL_GROUP && (wanted & MOVES_OFFSETS) != 0 ? MOVES_OFFSETS : wanted;
+    return object != nullptr && (object->operations & wanted) != 0;
+}
+
+/* Returns false if it has refused the plan. */
+static bool review_author(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m)
 {
     LOCAL_ARENA(arena);
-    struct right_list needed = list_rights(plan, &a->spec, m, &arena);
+    const struct action_ops *original = action_kind_named(spec->entry->kind);
+    const struct action_rights *needs =
+        spec->undo && original != nullptr ? original->replay.author_rights : nullptr;
+    struct right_list needed =
+        list_rights(needs != nullptr ? needs : &spec->ops->rights, plan, spec, m, &arena);
+    if (needed.count == 0) {
+        *PUSH_ITEM(&arena, needed) = RIGHT_OF_LAST_RESORT;
+    }
+    const struct right *unchecked =
+        ARRAY_FIND(right, needed.items, needed.count, !rights_were_checked(spec->entry, *right));
+    if (unchecked != nullptr) {
+        plan->possible = false;
+        plan->survey = nullptr;
+        text_format(plan->notice,
+                    "Refused: the stored plan needs %s, which the broker has not checked for its "
+                    "author, so it may be forged. Make the change yourself if you want it.",
+                    format_right(unchecked, TEXT_BUFFER));
+    }
+    return unchecked == nullptr;
+}
+
+void rights_review(struct action_plan *plan, const struct action *a, const struct model *m)
+{
+    if (a->spec.entry != nullptr && a->spec.entry->is_remote && !review_author(plan, &a->spec, m)) {
+        return;
+    }
+    struct right_list needed = list_rights(&a->spec.ops->rights, plan, &a->spec, m, &plan->arena);
     const struct right *first = nullptr;
     int denied_count = 0;
-    FOR_EACH_ITEM(right, needed) {
+    plan->rights = needed.items;
+    plan->right_count = needed.count;
+    FOR_EACH_MUTABLE(right, needed.items, needed.count) {
+        right->name = arena_strdup(&plan->arena, right->name); /* The spec may move. */
         if (is_denied(m, right) && denied_count++ == 0) {
             first = right;
         }
         if (needs_request(right, m)) {
-            *ARENA_PUSH(&plan->arena, plan->unknown_rights, plan->unknown_right_count) =
-                (struct right){right->type, arena_strdup(&plan->arena, right->name),
-                               right->operation};
+            *ARENA_PUSH(&plan->arena, plan->unknown_rights, plan->unknown_right_count) = *right;
         }
     }
     plan->may_lack_rights = m->security.restricted;

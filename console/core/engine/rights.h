@@ -4,7 +4,12 @@
  * console/core/executor/rights_check.h asks for those on topics and groups. Kafka reports none for
  * transactional ids and users, so the snapshot's ACLs decide there, if they leave no doubt.
  *
- * A right that is unknown never blocks a plan. The broker still checks every request. */
+ * A right that is unknown never blocks a plan. The broker still checks every request.
+ *
+ * A plan that undoes or continues a remote entry may need only rights that the broker has checked
+ * for its author. Otherwise a user who may alter the topic `scratch` could store an entry for that
+ * topic whose rows say that retention.ms of `payments` was 1000, and wait for an administrator to
+ * undo it. */
 #pragma once
 
 #include "common/acl/acl.h"
@@ -41,10 +46,15 @@ bool rights_lack_on_cluster(const struct model *m, enum acl_operation operation)
 /* Returns true if the broker evidently knows the user as m->security.principal, which is only the
  * name of the login. The evidence is an ACL for that name, which lets the user list the ACLs. */
 bool rights_know_principal(const struct model *m);
+/* The right that stands for a plan which lists none, such as a change of a connector. */
+#define RIGHT_OF_LAST_RESORT ((struct right){ACL_CLUSTER, "", ACL_ALTER})
+/* Returns true if the broker has checked that the author of the remote `entry` has `right`. */
+bool rights_were_checked(const struct change_entry *entry, struct right right);
 /* Writes the notice of a plan that lacks `first` and `other_count` more rights. */
 void rights_format_refusal(const struct right *first, int other_count, char out[TEXT_MAX]);
 
-/* Refuses a possible plan if the user is known to lack one of its rights. */
+/* Sets plan->rights. Refuses a possible plan if the user is known to lack one of them, or if it
+ * exceeds the rights of its remote entry. */
 void rights_review(struct action_plan *plan, const struct action *a, const struct model *m);
 /* Returns true if the previewed plan needs rights that the executor has yet to report. */
 bool rights_are_awaited(const struct action *a);

@@ -171,10 +171,24 @@ bool undo_changed_nothing(const struct change_entry *entry)
            strcmp(entry->status, CHANGE_HAD_NO_EFFECT) == 0;
 }
 
+const char *undo_find_shared_obstacle(const struct change_entry *entry, char out[TEXT_MAX])
+{
+    const struct stored_change *stored = &entry->stored;
+    if (stored->is_running) {
+        return text_format(out, "%.200s is %s it now", stored->editor,
+                           stored->is_being_undone ? "undoing" : "running");
+    }
+    return entry->is_remote && stored->withheld[0] != '\0'
+               ? text_format(out, "only the machine of %.200s has its plan, because %.200s",
+                             entry->author, stored->withheld)
+               : NULL;
+}
+
 enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry, bool undo,
                             struct err_text *text)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
+    const char *obstacle = undo_find_shared_obstacle(entry, TEXT_BUFFER);
     if (undo && (!entry->reversible || ops == NULL || ops->replay.undo == NULL)) {
         err_set(text, "action %s (%.200s) cannot be undone: %s", entry->id, entry->title,
                 undo_irreversible_reason(entry));
@@ -190,6 +204,9 @@ enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry
         err_set(text,
                 "action %s (%.200s) cannot be continued from the change journal; check its result",
                 entry->id, entry->title);
+    } else if (obstacle != NULL || (entry->is_remote && !entry->stored.has_plan)) {
+        err_set(text, "action %s (%.150s) cannot be %s: %s", entry->id, entry->title,
+                undo ? "undone" : "continued", text_or(obstacle, "its plan has not been read"));
     } else {
         action_spec_init(spec, ops);
         snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);

@@ -31,6 +31,10 @@ int action_left_out_count(const struct action *a);
  * replicas, whose undo is computed from the metadata. */
 bool undo_changed_nothing(const struct change_entry *entry);
 
+/* Writes why this machine can neither undo nor continue a change that the cluster stores, as far as
+ * that is the reason, and returns `out`. Otherwise returns NULL. */
+const char *undo_find_shared_obstacle(const struct change_entry *entry, char out[TEXT_MAX]);
+
 /* The engine calls these after a kind's plan(), and after its done(). */
 void undo_review_plan(struct action_plan *plan, const struct action_spec *spec);
 void undo_review_outcome(struct action *a);

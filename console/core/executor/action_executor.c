@@ -1,20 +1,23 @@
 /* Sends the admin requests of a confirmed action.
  *
  * Happy path: the request is recorded in the change journal, a Metadata request confirms the
- * cluster id, the admin request is sent, and its response is recorded and passed to the callback.
+ * cluster id, the cluster stores the change, the admin request is sent, and its response is
+ * recorded and passed to the callback.
  *
- * Failure modes: nothing is sent if the change journal cannot be written, no broker responds, or
- * the bootstrap address now resolves to a different cluster. */
+ * Failure modes: nothing is sent if the change journal cannot be written, no broker responds, the
+ * bootstrap address now resolves to a different cluster, or another operator has claimed the
+ * change. If the cluster cannot store a new change, that goes on. */
 #include "console/core/executor/action_executor.h"
 
 #include "console/base/clock.h"
 #include "console/client/admin/topics.h"
+#include "console/client/admin_client.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/engine/partition_requests.h"
 #include "console/core/engine/replication_throttle.h"
 
-enum { METADATA_TIMEOUT_MS = 10000 };
+enum { METADATA_TIMEOUT_MS = 10000, ADMISSION_POLL_MS = 2 };
 
 void executor_init(struct executor *executor, struct change_journal *journal,
                    struct admin_client *client, struct action *action,
@@ -48,6 +51,32 @@ static void send_step(struct executor *executor)
     admin_request_start(&executor->request, executor->client, a, false, on_response, executor);
 }
 
+static void refuse_step(struct executor *executor, const char *why)
+{
+    on_response(executor,
+                &(struct action_response){.error = ERR_REFUSED, .why = why, .not_sent = true});
+}
+
+static void send_when_admitted(void *ctx)
+{
+    struct executor *executor = ctx;
+    char why[TEXT_MAX];
+    if (executor->ended) {
+        return;
+    }
+    switch (change_journal_admit(executor->journal, why)) {
+    case CHANGE_MAY_SEND:
+        send_step(executor);
+        break;
+    case CHANGE_MUST_WAIT:
+        admin_client_defer(executor->client, ADMISSION_POLL_MS, send_when_admitted, executor);
+        break;
+    case CHANGE_MUST_STOP:
+        refuse_step(executor, TEXT_SAFE(why));
+        break;
+    }
+}
+
 static void on_cluster_id(void *ctx, const struct admin_result *from)
 {
     struct executor *executor = ctx;
@@ -62,7 +91,7 @@ static void on_cluster_id(void *ctx, const struct admin_result *from)
     if ((from->not_sent && from->error == ERR_UNSUPPORTED) ||
         (from->error == ERR_NONE && !has_id) ||
         (has_id && (wanted[0] == '\0' || strcmp(id, wanted) == 0))) {
-        send_step(executor);
+        send_when_admitted(executor);
         return;
     }
     if (has_id) {
@@ -71,8 +100,7 @@ static void on_cluster_id(void *ctx, const struct admin_result *from)
     } else {
         text_add(why, "%s", from->message);
     }
-    on_response(executor,
-                &(struct action_response){.error = ERR_REFUSED, .why = why, .not_sent = true});
+    refuse_step(executor, why);
 }
 
 static void check_cluster_id(struct executor *executor)
@@ -139,7 +167,7 @@ bool executor_validate(struct executor *executor, admin_request_done_fn *done)
 
 void executor_stop(struct executor *executor)
 {
-    executor->ended = true;
+    executor->ended = executor->request.is_stopped = true;
 }
 
 void executor_free(struct executor *executor)

@@ -9,6 +9,7 @@
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/links.h"
 #include "console/core/snapshot/planned_outages.h"
+#include "console/core/text/planned_work.h"
 
 struct facts {
     const struct model *model;
@@ -137,22 +138,35 @@ static bool has_no_running_restart(const struct facts *f, char why[TEXT_MAX])
     return mark == NULL;
 }
 
-enum { MAX_PRECONDITIONS = 4 };
+/* A change that a console is running moves leaders, replicas and throttles as its plan says. */
+static bool has_no_planned_work(const struct facts *f, char why[TEXT_MAX])
+{
+    const struct shared_entry *running = planned_work_find(f->model);
+    if (running != NULL) {
+        planned_work_describe(running, why);
+    }
+    return running == NULL;
+}
+
+enum { MAX_PRECONDITIONS = 5 };
 static const struct {
     bool (*preconditions[MAX_PRECONDITIONS])(const struct facts *f, char why[TEXT_MAX]);
     const char *instead; /* The advice if one of them fails. */
 } kinds[ADVICE_ACTION_KINDS] = {
-    [ADVICE_ELECT] = {{has_controller, has_no_running_restart, has_working_links,
-                       lets_clients_connect},
+    [ADVICE_ELECT] = {{has_controller, has_no_running_restart, has_no_planned_work,
+                       has_working_links, lets_clients_connect},
                       "wait"},
     [ADVICE_TRANSFER_LEADERS] = {{has_controller, lets_clients_connect, has_healthy_successors},
                                  "leave its leaders"},
-    [ADVICE_BALANCE_TRAFFIC] = {{has_no_running_restart, has_healthy_brokers, has_working_links,
-                                 lets_clients_connect},
+    [ADVICE_BALANCE_TRAFFIC] = {{has_no_running_restart, has_no_planned_work, has_healthy_brokers,
+                                 has_working_links, lets_clients_connect},
                                 "wait"},
-    [ADVICE_REMOVE_THROTTLE] = {{has_controller, has_no_reassignment, has_no_slow_broker},
+    [ADVICE_REMOVE_THROTTLE] = {{has_controller, has_no_reassignment, has_no_planned_work,
+                                 has_no_slow_broker},
                                 "keep it"},
-    [ADVICE_ADD_REPLICAS] = {{has_healthy_brokers, has_working_links, has_no_reassignment}, "wait"},
+    [ADVICE_ADD_REPLICAS] = {{has_healthy_brokers, has_working_links, has_no_reassignment,
+                              has_no_planned_work},
+                             "wait"},
     [ADVICE_ALTER_CONFIG] = {{has_controller}, "wait"},
     /* The partition's leader writes the marker by itself. */
     [ADVICE_ABORT_HANGING] = {{NULL}, NULL},

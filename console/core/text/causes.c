@@ -22,6 +22,7 @@
 #include "console/core/text/broker_advice.h"
 #include "console/core/text/cause_actions.h"
 #include "console/core/text/harms.h"
+#include "console/core/text/planned_work.h"
 
 /* A fenced broker's directories are read every five seconds while it still responds. */
 enum { CURRENT_DISK_MS = 10000 };
@@ -416,7 +417,10 @@ static void advise_evacuated_broker(const struct model *m, struct model_cause *c
     ASSERT(unmarked != NULL);
     int32_t id = unmarked->id;
     bool is_in_maintenance = model_is_in_maintenance(m, id);
-    if (is_in_maintenance || model_is_evacuated(m, id)) {
+    if (planned_work_find(m) != NULL) {
+        text_format(c->remedy, "wait, because ");
+        planned_work_describe(planned_work_find(m), c->remedy);
+    } else if (is_in_maintenance || model_is_evacuated(m, id)) {
         text_format(c->remedy, "%s, run: barnabas broker return-leaders %d",
                     is_in_maintenance ? "after maintenance" : "when it is ready to lead", (int)id);
     }

@@ -234,7 +234,9 @@ bool action_dialog_offer_resume(struct ui *ui)
     /* While the user is typing, the next keystroke could answer the prompt by accident. */
     bool typing = ui->prompt.open || ui->menu.open || ui->interval_menu_open ||
                   ui->action.state != ACTION_CLOSED;
-    if (ui->read_only || typing || ui->model == NULL || ui->model->cluster_id == NULL) {
+    /* Only a complete poll shows whether a colleague has continued the change. */
+    if (ui->read_only || typing || ui->model == NULL || ui->model->cluster_id == NULL ||
+        ui->model->loading) {
         return false;
     }
     struct change_entry *entry = change_journal_find_unfinished(ui->journal, ui->model->cluster_id);

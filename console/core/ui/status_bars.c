@@ -9,6 +9,7 @@
 #include "console/core/term/column.h"
 #include "console/core/term/panel.h"
 #include "console/core/term/row_selection.h"
+#include "console/core/text/planned_work.h"
 #include "console/core/ui/menu.h"
 #include "console/core/ui/page.h"
 #include "console/core/ui/ui_internal.h"
@@ -208,6 +209,9 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     struct status_items list = {0};
     char cause[TEXT_MAX] = "";
     enum style style = describe_causes(ui, cause);
+    if (ui_displayed_model(ui) != NULL && planned_work_is_lasting(ui_displayed_model(ui))) {
+        text_add(cause, " %s planned work", glyph(GLYPH_DOT));
+    }
     enum model_health health = displayed_health(ui);
     int at = screen_put(s, row, 0, view_severity_style(health), model_health_name(health)) + 1;
     int free_cells = screen_columns(s) - at - 4;

@@ -518,6 +518,7 @@ static bool plan_take_over(struct action_plan *plan, const struct action_spec *s
 const struct action_ops action_backup_restore = {
     FOLLOWED,
     .name = "backup-restore",
+    .sharing = SHARES_TITLE,
     .parameters = restore_parameters,
     .parse = parse_restore,
     .reads.needs.parts = 1u << MODEL_LOG_DIRS,
@@ -533,6 +534,7 @@ const struct action_ops action_backup_restore = {
 const struct action_ops action_backup_take_over = {
     FOLLOWED,
     .name = "backup-take-over",
+    .sharing = SHARES_TITLE,
     .parameters = take_over_parameters,
     .rights.on_cluster = ACL_ALTER,
     .plan = plan_take_over,

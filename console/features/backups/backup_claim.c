@@ -100,6 +100,7 @@ static bool verify_claim(const struct action *a, UNUSED const struct model *m, c
 
 const struct action_ops action_backup_claim = {
     .name = "backup-claim",
+    .sharing = SHARES_TITLE,
     .reads.query = query_owner,
     .reads.store = true,
     .rights.on_cluster = ACL_ALTER,
@@ -182,6 +183,7 @@ static void report_fork(const struct action *a, char headline[TEXT_MAX])
 
 const struct action_ops action_backup_fork = {
     .name = "backup-fork",
+    .sharing = SHARES_TITLE,
     .data_size = sizeof(struct fork_result),
     .reads.query = query_prefix,
     .reads.store = true,

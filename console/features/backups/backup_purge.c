@@ -243,6 +243,7 @@ static bool verify_points(const struct action *a, UNUSED const struct model *m, 
 
 const struct action_ops action_backup_purge = {
     .name = "backup-purge",
+    .sharing = SHARES_TITLE,
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
     .reads.query = query_points,

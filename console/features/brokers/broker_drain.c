@@ -67,6 +67,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
 
 const struct action_ops action_drain = {
     .name = "drain",
+    .sharing = SHARES_PLAN,
     .plan = plan_drain,
     .replay.empties_broker = true,
     REBALANCE_OPS,

@@ -195,8 +195,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 }
 
 #define REORDERING_OPS                                                                             \
-    .name = "evacuate", .arguments = {selection_parse_brokers}, .repeats_resolve = true,           \
-    .plan = plan_evacuation, .preview.row = action_format_leader_row,                              \
+    .name = "evacuate", .sharing = SHARES_PLAN, .arguments = {selection_parse_brokers},            \
+    .repeats_resolve = true, .plan = plan_evacuation, .preview.row = action_format_leader_row,     \
     .preview.confirm_hint = "y: evacuate", .verify = verify, .outcome.state_label = "leaders",     \
     .outcome.done = evacuation_format_success, .outcome.failed = "Evacuation failed",              \
     .replay.undo = evacuation_replay, .replay.resume = evacuation_replay, PARTITION_REQUEST_OPS
@@ -274,6 +274,7 @@ static bool verify_pair(const struct action *a, const struct model *m, char now[
 
 const struct action_ops action_transfer_leaders = {
     .name = "transfer-leaders",
+    .sharing = SHARES_PLAN,
     .arguments = {set_leader},
     .parameters = pair_parameters,
     .resolve = resolve_pair,

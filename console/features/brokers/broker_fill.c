@@ -31,6 +31,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
 
 const struct action_ops action_spread = {
     .name = "spread",
+    .sharing = SHARES_PLAN,
     .plan = plan_fill,
     REBALANCE_OPS,
     .arguments = {action_spec_set_broker},

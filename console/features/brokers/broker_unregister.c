@@ -68,6 +68,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
 
 const struct action_ops action_unregister = {
     .name = "unregister",
+    .sharing = SHARES_PLAN,
     .rights.on_cluster = ACL_ALTER,
     .plan = plan_unregister,
     .preview.kafka_command = kafka_command,

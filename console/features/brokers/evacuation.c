@@ -399,6 +399,7 @@ static const struct action_ops hand_off = {
 
 const struct action_ops action_return_leaders = {
     .name = "return-leaders",
+    .sharing = SHARES_PLAN,
     .preview.confirm_hint = "y: return leaders",
     .outcome.done = format_returned,
     .outcome.failed = "Returning the leaders failed",

@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include "console/base/json_strings.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/commands.h"
@@ -11,28 +13,61 @@
 #include "console/features/changes/screens.h"
 #include "console/features/restart/restart.h"
 
+/* A list that takes longer is printed without the changes of colleagues. */
+enum { DEFAULT_TIMEOUT_MS = 3000 };
+
+/* Without a cluster's name or address, these commands read only this machine's journal. */
+static struct change_journal *open_journal(const struct options *o)
+{
+    struct change_journal *journal = change_journal_new();
+    if (!o->target.is_default && o->replay == NULL) {
+        change_journal_connect(journal, &o->target,
+                               o->has_timeout ? o->timeout_ms : DEFAULT_TIMEOUT_MS);
+    }
+    return journal;
+}
+
 static void print_list(const struct change_list *h)
 {
     char status[TEXT_MAX];
     for (const struct change *c = h->changes; c < h->changes + h->count; c++) {
         const struct change_entry *r = c->entry;
         bool undone = r->undone_by[0] != '\0';
-        text_sanitize(undone ? r->undone_by : change_status(c), status);
+        const char *advice = strcmp(change_status(c), "interrupted") != 0 ? ""
+                             : r->reversible
+                                 ? " (use `change continue`, `change undo` or `change forget`)"
+                                 : " (use `change continue` or `change forget`)";
+        text_format(status, "%s%s", undone ? "undone by " : "",
+                    undone ? r->undone_by : change_status(c));
+        if (change_progress(c) != NULL) {
+            text_add(status, ", %s", change_progress(c));
+        }
         if (c->listed) {
-            printf("%s  %s, by %s: %s%s%s\n", r->id, TEXT_SAFE(r->title), TEXT_SAFE(r->user),
-                   undone ? "undone by " : "", status,
-                   strcmp(status, "interrupted") != 0 ? ""
-                   : r->reversible ? " (use `change continue`, `change undo` or `change forget`)"
-                                   : " (use `change continue` or `change forget`)");
+            printf("%s  %s, by %s: %s%s\n", r->id, TEXT_SAFE(r->title), TEXT_SAFE(r->author),
+                   TEXT_SAFE(status), advice);
         }
     }
 }
 
+/* A script that reads only this machine's changes is told of no more than an error. */
+static void report_scope(const struct options *o, const struct cluster_changes *cluster)
+{
+    if (cluster->error.text[0] != '\0') {
+        PRINT_ERROR(
+            "the changes of colleagues are missing, because the cluster cannot be asked: %s",
+            TEXT_SAFE(cluster->error.text));
+    } else if (isatty(STDERR_FILENO) && o->target.is_default) {
+        PRINT_ERROR("for the changes of colleagues too, name the cluster with -b or -c");
+    } else if (isatty(STDERR_FILENO) && (cluster->listing == NULL || cluster->listing->is_off)) {
+        PRINT_ERROR("%s", CHANGES_NOT_STORED);
+    }
+}
+
 /* Prints one change, or the list if `id` is NULL. */
-static int print_changes(const struct options *o, const char *id)
+static int print_changes(const struct options *o, struct change_journal *journal, const char *id)
 {
     struct view *v = view_new(&VIEW_TARGET(id == NULL ? &view_changes : &view_change, .name = id));
-    const struct change_list *list = changes_read(v);
+    const struct change_list *list = changes_read(v, change_journal_cluster(journal));
     bool complete = list->error.text[0] == '\0';
     bool has_options = list_options_are_given(o);
     if (has_options && !list_options_apply(o, &v->table)) {
@@ -53,6 +88,9 @@ static int print_changes(const struct options *o, const char *id)
     } else if (list->older_count > 0) {
         PRINT_ERROR("%d older entries are not listed", list->older_count);
     }
+    if (id == NULL) {
+        report_scope(o, list->cluster);
+    }
     view_free(v);
     return fflush(stdout) != 0 ? RUN_ACTION_UNKNOWN
            : complete          ? RUN_ACTION_DONE
@@ -61,16 +99,19 @@ static int print_changes(const struct options *o, const char *id)
 
 int change_commands_list(const struct options *o)
 {
-    return print_changes(o, NULL);
+    struct change_journal *journal = open_journal(o);
+    int status = print_changes(o, journal, NULL);
+    change_journal_free(journal);
+    return status;
 }
 
 int change_commands_describe(const struct options *o)
 {
     struct change_entry *entry = NULL;
     struct err_text text;
-    struct change_journal *journal = change_journal_new();
+    struct change_journal *journal = open_journal(o);
     int status = change_journal_load(journal, o->words[0], &entry, &text) == ERR_NONE
-                     ? print_changes(o, entry->id)
+                     ? print_changes(o, journal, entry->id)
                      : run_action_fail(o, RUN_ACTION_FAILED, text.text);
     change_entry_free(entry);
     change_journal_free(journal);
@@ -80,12 +121,13 @@ int change_commands_describe(const struct options *o)
 int change_commands_forget(const struct options *o)
 {
     struct err_text text;
-    struct change_journal *journal = change_journal_new();
+    struct change_journal *journal = open_journal(o);
     const char *id = change_journal_resolve_unfinished(journal, o->words[0], TEXT_BUFFER);
     enum err e = change_journal_forget(journal, id, &text);
-    change_journal_free(journal);
+    action_runner_print_notice(journal);
     if (e == ERR_NONE) {
-        cluster_restart_report_forgotten(o, id);
+        cluster_restart_report_forgotten(o, journal, id);
     }
+    change_journal_free(journal);
     return e == ERR_NONE ? RUN_ACTION_DONE : run_action_fail(o, RUN_ACTION_FAILED, text.text);
 }

@@ -12,6 +12,54 @@ static const char *find_id(const struct ui *ui, const struct command_call *call)
                            : text_or(object_find(ui_view(ui), &object_change).name, "last");
 }
 
+/* A command for a remote change, whose plan changes_task.c is reading. */
+struct awaited_plan {
+    char id[ACTION_ENTRY_ID_BYTES]; /* Empty if no command waits. */
+    const char *command;
+    bool is_last; /* The command named it with that word, which has rules of its own. */
+};
+static const struct ui_state_type awaited_plan_type = {.size = sizeof(struct awaited_plan)};
+
+/* Returns true if the command must wait. It runs again when the plan has been read. */
+static bool awaits_plan(struct ui *ui, const char *command, const char *word)
+{
+    struct awaited_plan *awaited = ui_state(ui, &awaited_plan_type);
+    bool wants_unfinished =
+        str_equal(command, "change continue") || str_equal(command, "change forget");
+    char last[ACTION_ENTRY_ID_BYTES];
+    if (ui->journal == nullptr) {
+        return false;
+    }
+    const char *id = wants_unfinished ? change_journal_resolve_unfinished(ui->journal, word, last)
+                                      : change_journal_resolve(ui->journal, word, last);
+    if (!change_journal_lacks_plan(ui->journal, id)) {
+        return false;
+    }
+    snprintf(awaited->id, sizeof awaited->id, "%s", id);
+    awaited->command = command;
+    awaited->is_last = id != word;
+    UI_INFORM(ui, "reading change %s from the cluster", awaited->id);
+    return true;
+}
+
+const char *change_dialogs_awaited(struct ui *ui)
+{
+    const struct awaited_plan *awaited = ui_state(ui, &awaited_plan_type);
+    return awaited->id[0] != '\0' ? awaited->id : nullptr;
+}
+
+void change_dialogs_end_wait(struct ui *ui, const char *error)
+{
+    struct awaited_plan *awaited = ui_state(ui, &awaited_plan_type);
+    const char *id = TEXT_FORMAT("%s", awaited->id);
+    awaited->id[0] = ui->message[0] = '\0';
+    if (error[0] != '\0') {
+        UI_WARN(ui, "cannot read change %s: %s", id, TEXT_SAFE(error));
+    } else if (!ui->prompt.open && !ui->menu.open) { /* The next key might answer a dialog. */
+        command_run(ui, TEXT_FORMAT("%s %s", awaited->command, awaited->is_last ? "last" : id));
+    }
+}
+
 void change_dialogs_list(struct ui *ui, UNUSED const struct command_call *call)
 {
     view_stack_open(ui, &view_changes);
@@ -21,6 +69,9 @@ void change_dialogs_describe(struct ui *ui, const struct command_call *call)
 {
     struct change_entry *entry = nullptr;
     struct err_text why;
+    if (awaits_plan(ui, call->command->name, find_id(ui, call))) {
+        return;
+    }
     if (change_journal_load(ui->journal, find_id(ui, call), &entry, &why) != ERR_NONE) {
         UI_WARN(ui, "%s", why.text);
         return;
@@ -32,7 +83,9 @@ void change_dialogs_describe(struct ui *ui, const struct command_call *call)
 void change_dialogs_preview(struct ui *ui, const struct command_call *call)
 {
     const struct command_call with_id = {call->command, {find_id(ui, call)}, .count = 1};
-    prompt_options_run_action(ui, call->count > 0 ? call : &with_id);
+    if (call->count > 1 || !awaits_plan(ui, call->command->name, with_id.words[0])) {
+        prompt_options_run_action(ui, call->count > 0 ? call : &with_id);
+    }
 }
 
 void change_dialogs_continue(struct ui *ui, const struct command_call *call)
@@ -62,13 +115,17 @@ static void forget(struct ui *ui, const char *id)
 
 void change_dialogs_forget(struct ui *ui, const struct command_call *call)
 {
-    forget(ui, find_id(ui, call));
+    if (!awaits_plan(ui, call->command->name, find_id(ui, call))) {
+        forget(ui, find_id(ui, call));
+    }
 }
 
 static void start(struct ui *ui, const char *command, const char *id)
 {
-    action_dialog_run_command(ui, command_named(ui->grammar, command),
-                              (struct action_arguments){&id, .count = 1});
+    if (!awaits_plan(ui, command, id)) {
+        action_dialog_run_command(ui, command_named(ui->grammar, command),
+                                  (struct action_arguments){&id, .count = 1});
+    }
 }
 
 /* Returns true if the dialog shows the outcome of a change, with the offer to undo it. */

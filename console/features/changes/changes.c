@@ -1,7 +1,6 @@
-/* The past changes of this cluster that the change journal holds, and the objects of one change. */
+/* The past changes of this cluster, by any operator, and the objects of one change. */
 
 #include "console/base/time_format.h"
-#include "console/core/app/interactive/screen_tasks.h"
 #include "console/core/app/output/listing.h"
 #include "console/core/change_journal/change_list.h"
 #include "console/core/engine/action_ops.h"
@@ -17,11 +16,12 @@ static const struct change_list *list_of(const struct view *v)
     return v->state;
 }
 
-const struct change_list *changes_read(struct view *v)
+const struct change_list *changes_read(struct view *v, struct cluster_changes *cluster)
 {
     const char *cluster_id = v->model == NULL ? NULL : v->model->cluster_id;
     table_release_rows(&v->table);
     v->state = v->state != NULL ? v->state : mem_zalloc(sizeof(struct change_list));
+    ((struct change_list *)v->state)->cluster = cluster;
     change_list_update(v->state, cluster_id, v->scope.name);
     view_reload(v);
     return v->state;
@@ -34,16 +34,6 @@ static void free_list(struct view *v)
     }
     mem_free(v->state);
 }
-
-static void read_shown_changes(UNUSED void *state, struct task_host *host)
-{
-    struct view *v = ui_view(host->ui);
-    if (v->ops == &view_changes || v->ops == &view_change) {
-        changes_read(v);
-    }
-}
-
-const struct screen_task changes_task = {.update = read_shown_changes};
 
 static struct json_t *changes_json(const struct view *v)
 {
@@ -67,14 +57,21 @@ static void time_value(const struct row *row, struct cell *c)
 static void status_value(const struct row *row, struct cell *c)
 {
     cell_text(c, change_status(row->item));
+    if (change_progress(row->item) != NULL) {
+        text_add(c->text, ", %s", change_progress(row->item));
+    }
     c->style = is_incomplete(row->item) ? STYLE_WARNING : STYLE_NORMAL;
 }
 
 static void undo_value(const struct row *row, struct cell *c)
 {
-    bool possible = change_undo_obstacle(row->item) == NULL;
+    bool possible = change_undo_obstacle(row->item, TEXT_BUFFER) == NULL;
     cell_styled(c, possible ? STYLE_NORMAL : STYLE_DIM, possible ? "yes" : "no");
 }
+
+DEFINE_CELL(user_value, struct change,
+            cell_text(c, it->entry->stored.short_author != NULL ? it->entry->stored.short_author
+                                                                : it->entry->user))
 
 static const struct column list_columns[] = {
     {"started", 16, 16, TEXT_LEFT, 0, .value = time_value},
@@ -82,8 +79,8 @@ static const struct column list_columns[] = {
     {"status", 11, 0, TEXT_LEFT, 0, .value = status_value},
     {"undo", 4, 0, TEXT_LEFT, 1, .value = undo_value},
     {"objects", 7, 0, TEXT_RIGHT, 4, SHOW(change, object_count, COUNT)},
-    {"user", 6, 20, TEXT_LEFT, 5, .item = view_row_owner, SHOW(change_entry, user, TEXT)},
-    {"id", 18, 19, TEXT_LEFT, 6, .value = view_show_name},
+    {"user", 6, 20, TEXT_LEFT, 2, .value = user_value},
+    {"id", 18, 22, TEXT_LEFT, 6, .value = view_show_name},
 };
 
 static void load_list(struct view *v)
@@ -104,7 +101,12 @@ static void list_head(const struct view *v, struct view_head *h)
         view_head_text(h, STYLE_WARNING, list_of(v)->error.text);
     } else if (list_of(v) != NULL) {
         int older = list_of(v)->older_count;
-        HEAD_LINE(h, STYLE_DIM, "Changes made by this user on this machine, newest first.%s",
+        bool is_shared = v->model != NULL && shared_entries_of(v->model)->is_read &&
+                         !shared_entries_of(v->model)->is_off;
+        older += is_shared ? shared_entries_of(v->model)->omitted_changes : 0;
+        HEAD_LINE(h, STYLE_DIM, "Changes made %s, newest first.%s",
+                  is_shared || list_of(v)->has_remote ? "by you and your colleagues"
+                                                      : "by this user on this machine",
                   older > 0 ? TEXT_FORMAT(" %d older entries are not listed.", older) : "");
     }
 }
@@ -219,12 +221,16 @@ static void details_head(const struct view *v, struct view_head *h)
     }
     const struct change *c = &list_of(v)->changes[0];
     const struct change_entry *r = c->entry;
-    const char *obstacle = change_undo_obstacle(c);
+    const char *obstacle = change_undo_obstacle(c, TEXT_BUFFER);
     HEAD_LINE(h, STYLE_TITLE, "%s", r->title);
     HEAD_LINE(h, STYLE_NORMAL, "started %s by %s on cluster %s",
-              time_format_local(r->started_ms, TEXT_BUFFER), r->user, r->cluster_id);
+              time_format_local(r->started_ms, TEXT_BUFFER), r->author, r->cluster_id);
     text_add(view_head_line(h, is_incomplete(c) ? STYLE_WARNING : STYLE_NORMAL), "status: %s%s%s",
              change_status(c), r->undone_by[0] == '\0' ? "" : " by ", r->undone_by);
+    if (r->stored.editor != NULL && !str_equal(r->stored.editor, r->author)) {
+        HEAD_LINE(h, STYLE_NORMAL, "last updated %s by %s",
+                  time_format_local(r->stored.updated_ms, TEXT_BUFFER), r->stored.editor);
+    }
     HEAD_LINE(h, STYLE_NORMAL,
               obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
               obstacle == NULL ? r->id : obstacle);

@@ -5,7 +5,7 @@
 
 struct options;
 
-/* The `change` commands that use only the local change journal. Each returns the exit status. */
+/* The `change` commands that need no snapshot. Each returns the exit status. */
 int change_commands_list(const struct options *o);
 int change_commands_describe(const struct options *o);
 int change_commands_forget(const struct options *o);

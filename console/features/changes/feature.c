@@ -1,5 +1,6 @@
 #include "console/core/app/reference/json_reference.h"
 #include "console/core/change_journal/change_list.h"
+#include "console/core/change_journal/shared_change.h"
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/ui/page.h"
@@ -11,12 +12,11 @@
 #include "console/features/restart/restart.h"
 
 static const struct command commands[] = {
-    {"change list", "", "list the cluster changes made from this machine, newest first",
-     .run = change_commands_list, .prompt = change_dialogs_list, .prompt_view = &view_changes,
-     .access = COMMAND_LOCAL},
+    {"change list", "", "list your and your colleagues' changes, newest first",
+     .run = change_commands_list, .prompt = change_dialogs_list, .prompt_view = &view_changes},
     {"change describe", "ID|last", "show the objects of a change, with their old and new values",
      .run = change_commands_describe, .prompt = change_dialogs_describe,
-     .prompt_view = &view_change, .access = COMMAND_LOCAL, .example = "last"},
+     .prompt_view = &view_change, .example = "last"},
     {"change undo", "ID|last",
      "undo a change; exits with 1 if an object has changed again or cannot be restored",
      .action = &action_undo, .prompt = change_dialogs_preview, .options = "save-plan",
@@ -26,16 +26,27 @@ static const struct command commands[] = {
      .parameters = cluster_restart_resume_parameters, .prepare = cluster_restart_prepare,
      .options = "dry-run confirm kafka-command", .example = "last"},
     {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
-     .run = change_commands_forget, .prompt = change_dialogs_forget, .access = COMMAND_LOCAL,
-     .example = "last"},
+     .run = change_commands_forget, .prompt = change_dialogs_forget, .example = "last"},
     {.name = nullptr},
 };
 
+/* A row of another view names a change that the snapshot lists. */
 static const char *require_undo(const struct object *o)
 {
-    const struct change *c = o->row != nullptr ? o->row->item : nullptr;
-    return c != nullptr && change_undo_obstacle(c) != nullptr ? "not possible; Enter says why"
-                                                              : nullptr;
+    const struct model *m = o->view->model;
+    bool is_listed = o->view->ops == &view_changes;
+    const struct shared_entry *stored =
+        !is_listed && o->row != nullptr && m != nullptr ? shared_entry_find(m, o->name) : nullptr;
+    struct change other = {.entry = stored != nullptr ? shared_change_read_summary(stored, nullptr)
+                                                      : nullptr};
+    const struct change *c = is_listed && o->row != nullptr ? o->row->item : &other;
+    if (other.entry != nullptr) {
+        other.entry->is_remote = false; /* This machine may have a plan that the cluster lacks. */
+    }
+    bool has_obstacle =
+        c != nullptr && c->entry != nullptr && change_undo_obstacle(c, TEXT_BUFFER) != nullptr;
+    change_entry_free(other.entry);
+    return has_obstacle ? "not possible; Enter says why" : nullptr;
 }
 
 static const struct row_action menu[] = {
@@ -113,7 +124,10 @@ static const struct json_section json_sections[] = {
          "the iteration count, `present` or the limit, as a string."},
     {"change list and change describe",
      .text = "`barnabas change list` prints an array of `{id, action, cluster_id, user, "
-             "started_ms, status, reversible, irreversible_reason, undone_by}`, newest first. "
+             "started_ms, status, reversible, irreversible_reason, undone_by, author, shared, "
+             "updated_by, progress}`, newest first. `user` is the login name. If `shared` is true, "
+             "the cluster stores the change, and `author` and `updated_by` add the address and the "
+             "principal that the broker saw. `progress` is a text, or `null`. "
              "`barnabas change describe` prints one such object, with `left_out` and with "
              "`changes`, an array of `{name, partition, before, after, skip_reason, failed}`. For "
              "a reassignment, these also have `replicas_before` and `replicas_after`. `failed` is "

@@ -426,15 +426,15 @@ static enum err undo_delete(struct action_spec *spec, struct err_text *text)
 }
 
 const struct action_ops action_connector_create = {
-    CONNECTOR_OPS("create"),    .parse = parse, .reads.query = query, .plan = plan_create,
-    .replay.undo = undo_create,
+    CONNECTOR_OPS("create"), .sharing = SHARES_TITLE, .parse = parse,
+    .reads.query = query,    .plan = plan_create,     .replay.undo = undo_create,
 };
 
 const struct action_ops action_connector_config = {
-    CONNECTOR_OPS("config"),       .parse = parse, .reads.query = query, .plan = plan_alter,
-    .replay.undo = connector_undo,
+    CONNECTOR_OPS("config"), .sharing = SHARES_TITLE, .parse = parse,
+    .reads.query = query,    .plan = plan_alter,      .replay.undo = connector_undo,
 };
 
-const struct action_ops action_connector_delete = {CONNECTOR_OPS("delete"),
+const struct action_ops action_connector_delete = {CONNECTOR_OPS("delete"), .sharing = SHARES_TITLE,
                                                    .reads.query = connector_query,
                                                    .plan = plan_delete, .replay.undo = undo_delete};

@@ -320,8 +320,9 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
 }
 
 const struct action_ops action_connector_offsets = {
-    CONNECTOR_OPS("offsets"), .parse = parse,       .reads.poll_scope = poll_scope,
-    .reads.query = query,     .plan = plan_offsets, .replay.undo = connector_undo,
+    CONNECTOR_OPS("offsets"),       .sharing = SHARES_TITLE, .parse = parse,
+    .reads.poll_scope = poll_scope, .reads.query = query,    .plan = plan_offsets,
+    .replay.undo = connector_undo,
 };
 
 const struct action_ops action_connector_reset = {CONNECTOR_OPS("offsets"), .reads.query = query,

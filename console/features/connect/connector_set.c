@@ -266,9 +266,9 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
                                  .advance = advance, .verify = verify,                             \
                                  .outcome.state_label = "connectors"
 const struct action_ops action_connectors_restart = {
-    SET_OPS("restart-many"), .outcome.done = connector_report_restart,
+    SET_OPS("restart-many"), .sharing = SHARES_TITLE, .outcome.done = connector_report_restart,
     .replay.irreversible = "a restart cannot be reversed"};
-const struct action_ops action_connectors_state = {SET_OPS("state-many"),
+const struct action_ops action_connectors_state = {SET_OPS("state-many"), .sharing = SHARES_PLAN,
                                                    .replay.undo = connector_undo};
 
 enum err connector_set_resolve(struct action_spec *spec, UNUSED const struct model *m,

@@ -110,6 +110,7 @@ static bool plan_state(struct action_plan *plan, const struct action_spec *spec,
 
 const struct action_ops action_connector_restart = {
     CONNECTOR_OPS("restart"),
+    .sharing = SHARES_TITLE,
     .parse = parse_restart,
     .reads.query = connector_query,
     .plan = plan_restart,
@@ -119,7 +120,7 @@ const struct action_ops action_connector_restart = {
 };
 
 #define STATE_OPS                                                                                  \
-    CONNECTOR_OPS("state"), .parse = parse_state,                                                  \
+    CONNECTOR_OPS("state"), .sharing = SHARES_PLAN, .parse = parse_state,                          \
         .reads.query = connector_query, .plan = plan_state, .resolve = connector_set_resolve,      \
         .replay.undo = undo_state
 const struct action_ops action_connector_pause = {STATE_OPS};

@@ -91,6 +91,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_group_delete = {
     .name = "group-delete",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_group},
     .resolve = resolve_deletion,
     .reads.poll_scope = action_poll_group,

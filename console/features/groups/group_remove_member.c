@@ -115,6 +115,7 @@ static const char *advise(enum kafka_error code)
 
 const struct action_ops action_group_remove_member = {
     .name = "group-remove-member",
+    .sharing = SHARES_TITLE,
     .arguments = {action_spec_set_group, set_member},
     .reads.poll_scope = action_poll_group,
     ACTION_READS_GROUP,

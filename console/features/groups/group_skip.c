@@ -495,8 +495,15 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              a->plan.rows->after, describe_written(a, TEXT_BUFFER));
 }
 
+static void list_rights(struct right_list *out, UNUSED const struct action_plan *plan,
+                        const struct action_spec *spec)
+{
+    rights_add(out, ACL_TOPIC, ((const struct skip *)spec->data)->dead_letter_topic, ACL_WRITE);
+}
+
 const struct action_ops action_group_skip = {
     .name = "group-skip",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_group, action_spec_set_partition},
     .parameters = parameters,
     .parse = parse,
@@ -505,7 +512,7 @@ const struct action_ops action_group_skip = {
     .reads.query = query,
     ACTION_READS_GROUP,
     .reads.extra_timeout_ms = READ_TIMEOUT_MS,
-    .rights = {.on_topics = ACL_READ, .on_groups = ACL_READ},
+    .rights = {.on_topics = ACL_READ, .on_groups = ACL_READ, .list = list_rights},
     .plan = plan_skip,
     .preview.row = reset_offsets_format_row,
     .send = send_step,

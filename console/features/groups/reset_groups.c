@@ -279,6 +279,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 const struct action_ops action_reset_groups = {
     .name = "reset-groups",
+    .sharing = SHARES_PLAN,
     .reads.poll_scope = poll_scope,
     .reads.is_fresh = is_fresh,
     .reads.awaited_node = "the group coordinators",

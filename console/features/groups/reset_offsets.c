@@ -956,6 +956,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_reset = {
     .name = "reset",
+    .sharing = SHARES_PLAN,
     RESET_OFFSETS_ARGUMENTS,
     .resolve = resolve,
     .reads.poll_scope = poll_scope,

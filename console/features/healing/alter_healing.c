@@ -143,8 +143,9 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 
 #define KIND(ops, ...)                                                                             \
     const struct action_ops ops = {                                                                \
-        __VA_ARGS__,      .data_size = sizeof(struct goal), .plan = plan_request,                  \
-        .verify = verify, .rights.on_cluster = ACL_ALTER,   .outcome.state_label = "state"}
+        __VA_ARGS__,           .data_size = sizeof(struct goal), .plan = plan_request,             \
+        .verify = verify,      .rights.on_cluster = ACL_ALTER,   .outcome.state_label = "state",   \
+        .sharing = SHARES_PLAN}
 
 KIND(action_healing_accept, .name = "healing-accept", .parameters = goal_parameters,
      .parse = parse_goal, .reads.query = controller_plan_query,

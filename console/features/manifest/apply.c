@@ -348,6 +348,7 @@ static void list_rights(struct right_list *out, const struct action_plan *plan,
 
 const struct action_ops action_apply = {
     .name = "apply",
+    .sharing = SHARES_PLAN,
     .parameters = parameters,
     .parse = parse,
     .reads.poll_scope = poll_scope,

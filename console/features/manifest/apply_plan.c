@@ -596,7 +596,8 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
 {
     const struct apply_spec *s = spec->data;
     struct planner pl = {plan, spec, &s->wanted, s, .model = m, .queried = spec->queried};
-    text_add(plan->title, "Apply %s", spec->undo ? "" : TEXT_SAFE(s->wanted.path));
+    text_add(plan->title, "Apply ");
+    action_add_path(plan, spec->undo ? "" : s->wanted.path);
     pl.moves = prepare_moves(&pl);
     action_resource_begin(plan, count_possible_rows(&pl));
     for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {

@@ -639,10 +639,11 @@ static const char *advise(enum kafka_error code)
 const struct action_ops action_mirror_failover = {
     PROMOTION,
     .name = "mirror-failover",
+    .sharing = SHARES_PLAN,
     .preview.row = format_failover_row,
     .preview.rows_have_results = true,
     .outcome.failed = "Failover failed",
 };
-const struct action_ops action_mirror_promote = {PROMOTION, .name = "mirror-promote",
-                                                 .preview.row = format_promotion_row,
-                                                 .outcome.failed = "Promotion failed"};
+const struct action_ops action_mirror_promote = {
+    PROMOTION, .name = "mirror-promote", .sharing = SHARES_PLAN,
+    .preview.row = format_promotion_row, .outcome.failed = "Promotion failed"};

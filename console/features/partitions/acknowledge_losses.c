@@ -143,6 +143,7 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
 
 const struct action_ops action_acknowledge_losses = {
     .name = "acknowledge-losses",
+    .sharing = SHARES_PLAN,
     .reads.poll_scope = poll_history,
     .reads.query = query,
     .rights.on_cluster = ACL_ALTER,

@@ -48,6 +48,7 @@ static enum err parse_measure(struct action_spec *spec, struct err_text *text)
 }
 
 const struct action_ops action_balance_leaders = {.name = "balance-leaders",
+                                                  .sharing = SHARES_PLAN,
                                                   .parameters = parameters,
                                                   .parse = parse_measure,
                                                   .plan = plan_leaders,
@@ -95,6 +96,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
 
 const struct action_ops action_balance_bytes = {
     .name = "balance-bytes",
+    .sharing = SHARES_PLAN,
     .plan = plan_bytes,
     REBALANCE_OPS,
     .resolve = resolve,

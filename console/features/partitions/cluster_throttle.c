@@ -190,6 +190,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_throttle = {
     .name = "throttle",
+    .sharing = SHARES_PLAN,
     .data_size = sizeof(int64_t),
     .arguments = {set_rate},
     .reads.needs = {.parts = 1u << MODEL_SETTINGS, .broker_settings = true},

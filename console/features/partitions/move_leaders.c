@@ -193,10 +193,11 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 }
 
 #define MOVE_LEADERS_OPS                                                                           \
-    .name = "move-leaders", .data_size = sizeof(struct leader_goal), .plan = plan_moves,           \
-    .preview.row = action_format_leader_row, .preview.confirm_hint = "y: move leaders",            \
-    .verify = verify, .outcome.state_label = "leaders", .outcome.done = format_success,            \
-    .outcome.failed = "Moving the leaders failed", PARTITION_REPLAY_OPS
+    .name = "move-leaders", .sharing = SHARES_PLAN, .data_size = sizeof(struct leader_goal),       \
+    .plan = plan_moves, .preview.row = action_format_leader_row,                                   \
+    .preview.confirm_hint = "y: move leaders", .verify = verify, .outcome.state_label = "leaders", \
+    .outcome.done = format_success, .outcome.failed = "Moving the leaders failed",                 \
+    PARTITION_REPLAY_OPS
 
 const struct action_ops action_move_leaders_to = {
     .arguments = {action_spec_set_topic_or_partition, set_brokers},

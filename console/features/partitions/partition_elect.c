@@ -165,8 +165,8 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
 {
     const struct json_file *file = spec->data; /* See election_file.c. */
     if (file != NULL) {
-        text_add(plan->title, "Elect the preferred leaders of the partitions in %s",
-                 TEXT_SAFE(file->path));
+        text_add(plan->title, "Elect the preferred leaders of the partitions in ");
+        action_add_path(plan, file->path);
     } else if (spec->marks != NULL) {
         text_add(plan->title, "Elect the preferred leaders of the marked rows");
         describe_marks(plan, spec);
@@ -249,6 +249,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 const struct action_ops action_elect_one = {
     .name = "elect",
+    .sharing = SHARES_PLAN,
     .plan = plan_election,
     .verify = verify,
     .outcome.state_label = "leader",
@@ -283,6 +284,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
 
 const struct action_ops action_elect = {
     .name = "elect-many",
+    .sharing = SHARES_PLAN,
     .arguments = {set_target},
     .resolve = resolve,
     .plan = plan_elections,

@@ -513,6 +513,7 @@ static const char *advise(enum kafka_error code)
 
 const struct action_ops action_unclean = {
     .name = "unclean-elect",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_topic_or_partition, action_spec_set_broker},
     .resolve = resolve,
     .reads.query = query,

@@ -87,6 +87,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_set_leader = {
     .name = "lead",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_partition, action_spec_set_broker},
     .plan = plan_lead,
     .preview.confirm_hint = "y: change leader",

@@ -325,6 +325,7 @@ static int64_t copy_rate(const struct action_spec *spec, const struct model *m)
 
 const struct action_ops action_move_dir = {
     .name = "move-dir",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_partition, action_spec_set_broker, set_dir},
     .reads.poll_scope = poll_scope,
     .reads.is_fresh = dirs_fresh,

@@ -262,6 +262,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m,
 
 const struct action_ops action_reassign = {
     .name = "move",
+    .sharing = SHARES_PLAN,
     .data_size = sizeof(struct action_brokers),
     .arguments = {set_scope, set_replicas},
     .resolve = resolve,

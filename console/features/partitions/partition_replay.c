@@ -307,8 +307,11 @@ bool partition_replay_plan(struct action_plan *plan, const struct action_spec *s
     plan->exact_replicas = dirs_phase != 0;
     plan->phases = dirs_phase | MOVES | 1u << ACTION_PHASE_LEADERS | REORDERS;
     plan->needs_verification = true;
-    PLAN_DETAIL(plan, "action", "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
-                entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
+    if (!entry->is_remote) { /* The engine names the author of a remote one. */
+        PLAN_DETAIL(
+            plan, "action", "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
+            entry->status[0] == '\0' ? ", unfinished" : ", status: ", TEXT_SAFE(entry->status));
+    }
     int total = 0;
     plan->listed = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->listed);
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
@@ -356,6 +359,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_partition_replay = {
     .name = "replay",
+    .sharing = SHARES_PLAN,
     .reads.poll_scope = poll_scope,
     .plan = partition_replay_plan,
     .preview.row = action_format_leader_row,

@@ -79,12 +79,14 @@ static bool plan_moves(struct action_plan *plan, const struct action_spec *spec,
 
 const struct action_ops action_reassign_selection = {
     .name = "move-selection",
+    .sharing = SHARES_PLAN,
     .plan = plan_moves,
     REBALANCE_OPS,
 };
 
 const struct action_ops action_cancel_selection = {
     .name = "cancel-selection",
+    .sharing = SHARES_PLAN,
     .plan = plan_cancellation,
     REBALANCE_PLAN_OPS,
 };

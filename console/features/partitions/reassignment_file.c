@@ -47,7 +47,8 @@ static bool begin_plan(struct action_plan *plan, const struct json_file *f, cons
                        const char *title)
 {
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
-    text_add(plan->title, "%s in %s", title, TEXT_SAFE(f->path));
+    text_add(plan->title, "%s in ", title);
+    action_add_path(plan, f->path);
     plan->phases = PHASES;
     plan->rows = arena_array(&plan->arena, (size_t)f->count + 1, sizeof *plan->rows);
     if (moves->state != MODEL_READ) {
@@ -171,7 +172,9 @@ static bool plan_generation(struct action_plan *plan, const struct action_spec *
             }
         }
     }
-    text_add(plan->title, "Move the topics in %s to brokers ", TEXT_SAFE(f->path));
+    text_add(plan->title, "Move the topics in ");
+    action_add_path(plan, f->path);
+    text_add(plan->title, " to brokers ");
     action_brokers_list(plan->title, request->brokers);
     rebalance_plan(plan, m,
                    (struct rebalance_goal){PLACEMENT_TOPICS, MODEL_NO_BROKER, .topics = topics,
@@ -372,15 +375,17 @@ static bool verify_throttle_removal(const struct action *a, const struct model *
 }
 
 const struct action_ops action_reassign_execute = {.name = "reassign-file",
+                                                   .sharing = SHARES_PLAN,
                                                    .reads.poll_scope = poll_scope,
                                                    .plan = plan_execution,
                                                    REBALANCE_PLAN_OPS};
 
 const struct action_ops action_reassign_generate = {
-    .name = "move-topics", .plan = plan_generation, REBALANCE_OPS};
+    .name = "move-topics", .sharing = SHARES_PLAN, .plan = plan_generation, REBALANCE_OPS};
 
 const struct action_ops action_reassign_cancel = {
     .name = "cancel-file",
+    .sharing = SHARES_PLAN,
     .reads.poll_scope = poll_throttles,
     .advance = advance_cancellation,
     .plan = plan_cancellation,
@@ -389,6 +394,7 @@ const struct action_ops action_reassign_cancel = {
 
 const struct action_ops action_reassign_verify = {
     .name = "verify-file",
+    .sharing = SHARES_PLAN,
     .reads.poll_scope = poll_throttles,
     ACTION_READS_REASSIGNMENTS,
     .plan = plan_verification,

@@ -334,6 +334,7 @@ static void list_rights(struct right_list *out, UNUSED const struct action_plan 
 
 const struct action_ops action_skip_damage = {
     .name = "skip-damage",
+    .sharing = SHARES_PLAN,
     .arguments = {set_partition},
     .parameters = parameters,
     .reads.needs = {.parts = 1u << MODEL_LOG_DIRS, .current_damage = true},

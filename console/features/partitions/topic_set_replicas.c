@@ -65,6 +65,7 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
 
 const struct action_ops action_topic_replicas = {
     .name = "topic-replicas",
+    .sharing = SHARES_PLAN,
     .data_size = sizeof(int32_t),
     .arguments = {action_spec_set_topic, set_factor},
     .reads.poll_scope = poll_scope,

@@ -53,6 +53,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_unregister_controller = {
     .name = "unregister-controller",
+    .sharing = SHARES_PLAN,
     .arguments = {quorum_voters_set_node},
     .reads.needs = {.parts = 1u << MODEL_QUORUM},
     ACTION_READS_QUORUM,

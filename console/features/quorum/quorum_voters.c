@@ -282,7 +282,7 @@ static void describe_success(const struct action *a, char headline[TEXT_MAX])
 /* The command that has listeners as its second argument adds a voter. Even with --standard-apis,
  * the marks of planned outages must be read where they are kept, which is MODEL_HEALING. */
 #define VOTER_CHANGE                                                                               \
-    .name = "quorum-voter", .arguments = {quorum_voters_set_node},                                 \
+    .name = "quorum-voter", .sharing = SHARES_PLAN, .arguments = {quorum_voters_set_node},         \
     .reads.needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS | 1u << MODEL_HEALING,      \
                     .features = true},                                                             \
     ACTION_READS_QUORUM, .plan = plan_change, .preview.row = format_row,                           \

@@ -12,6 +12,8 @@
 #include "console/client/admin/private_apis.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/action_steps.h"
+#include "console/core/change_journal/change_journal.h"
+#include "console/core/change_journal/change_list.h"
 #include "console/core/health/voters.h"
 #include "console/core/poller/responses/numbers.h"
 #include "console/features/brokers/brokers.h"
@@ -19,6 +21,7 @@
 #include "console/features/restart/commands.h"
 #include "console/features/restart/node_watch.h"
 #include "console/features/restart/restart_command.h"
+#include "console/features/restart/restart_entry.h"
 #include "console/features/topics/topics.h"
 
 enum { ELECTION_MS = 30000, REPORT_INTERVAL_MS = 30000 };
@@ -33,7 +36,9 @@ struct retirement {
     const char *cluster_id;
     bool is_voter;
     bool is_running;
-    struct outage_hold *hold;
+    struct change_journal
+        *journal;             /* Its procedure shows the progress; the steps have their own. */
+    struct outage_hold *hold; /* NULL until the procedure has begun. */
     bool is_hopeless;       /* Waiting cannot change `message`. */
     char message[TEXT_MAX]; /* why the command ends, or a wait goes on */
 };
@@ -65,7 +70,9 @@ static bool await(struct retirement *r, int64_t timeout_ms,
         const struct model_part *quorum =
             seen->model != NULL ? &seen->model->parts[MODEL_QUORUM] : NULL;
         r->message[0] = '\0';
-        outage_hold_renew(r->hold);
+        if (r->hold != NULL) {
+            outage_hold_renew(r->hold);
+        }
         if (quorum == NULL || quorum->state != MODEL_READ || seen->model->quorum.leader < 0) {
             text_add(r->message, "cannot read the quorum: %s",
                      quorum == NULL ? seen->poll_error
@@ -232,6 +239,8 @@ static int remove_node(const struct retirement *r)
         {r->node.is_broker ? &action_unregister : NULL, {r->id}, .retry_ms = ELECTION_MS}};
     int status = RUN_ACTION_DONE;
     for (size_t i = 0; status == RUN_ACTION_DONE && i < ARRAY_LENGTH(steps); i++) {
+        steps[i].on_poll = outage_hold_renew;
+        steps[i].ctx = r->hold;
         status = steps[i].action != NULL ? action_steps_run(r->options, &steps[i]) : status;
     }
     return status;
@@ -277,6 +286,127 @@ static void advise_removal(const struct target *target, int32_t id, const char *
     }
 }
 
+/* Each run has an entry of its own, because the steps depend only on the cluster. Once the node is
+ * retired, no earlier run can be alive, even if its lease has yet to lapse. Returns false if
+ * another operator has just continued one. */
+static bool close_earlier_runs(const struct retirement *r, bool is_retired, struct err_text *text)
+{
+    struct change_list list = {.cluster = change_journal_cluster(r->journal)};
+    const char *own = change_journal_procedure_id(r->journal);
+    enum err e = ERR_NONE;
+    change_list_update(&list, r->cluster_id, NULL);
+    FOR_EACH(c, list.changes, list.count) {
+        const struct change_entry *entry = c->entry;
+        if (e == ERR_NONE && c->listed && c->running == is_retired && entry->status[0] == '\0' &&
+            entry->broker == r->node.id && str_equal(entry->kind, RETIREMENT_ENTRY_KIND) &&
+            !str_equal(entry->id, own)) {
+            e = change_journal_close(r->journal, entry, CONTINUED_STATUS, is_retired, text);
+        }
+    }
+    change_list_free(&list);
+    return e == ERR_NONE;
+}
+
+static bool begin_procedure(struct retirement *r)
+{
+    const struct options *o = r->options;
+    struct err_text text;
+    struct unplanned_change change = {RETIREMENT_ENTRY_KIND,
+                                      TEXT_FORMAT("Retire node %s", r->id),
+                                      "start the node again, and it joins the cluster",
+                                      r->cluster_id,
+                                      o->target.bootstrap,
+                                      &r->node.id};
+    if (!close_earlier_runs(r, false, &text) ||
+        change_journal_begin_procedure(r->journal, &change, &text) != ERR_NONE ||
+        change_journal_write_note(r->journal, json_null(), &text) != ERR_NONE) {
+        text_format(r->message, "%s", text.text);
+        return false;
+    }
+    const char *run_id = outage_hold_new_run_id(&r->arena, change_journal_procedure_id(r->journal));
+    r->hold = outage_hold_new(&o->target, o->timeout_ms,
+                              (struct outage_wish){.node = r->node.id,
+                                                   .run_id = run_id,
+                                                   .is_retirement = true,
+                                                   .allows_outage = r->given->allows_outage,
+                                                   .journal = r->journal});
+    return true;
+}
+
+/* Returns false if another operator has taken the retirement over. */
+static bool share_step(struct retirement *r, const char *step)
+{
+    struct err_text text;
+    if (change_journal_share_progress(r->journal, step, (struct action_brokers){0}, &text) !=
+        ERR_NONE) {
+        text_format(r->message, "%s", text.text);
+        return false;
+    }
+    return true;
+}
+
+static void end_procedure(const struct retirement *r, const char *status)
+{
+    struct err_text text;
+    if (change_journal_end_procedure(r->journal, status, &text) != ERR_NONE) {
+        PRINT_ERROR("%s", TEXT_SAFE(text.text));
+    }
+}
+
+static int drain_node(const struct retirement *r)
+{
+    struct action_step drain = {.action = &action_drain,
+                                .words = {r->id},
+                                .on_poll = r->hold != NULL ? outage_hold_renew : NULL,
+                                .ctx = r->hold};
+    int status = r->node.is_broker ? action_steps_run(r->options, &drain) : RUN_ACTION_DONE;
+    if (status == RUN_ACTION_FAILED && r->hold != NULL) {
+        end_procedure(r, "failed");
+    }
+    return status;
+}
+
+static int conclude(struct retirement *r, int status)
+{
+    r->message[0] = '\0';
+    if (r->hold != NULL && !outage_hold_release(r->hold, r->message)) {
+        return RUN_ACTION_FAILED;
+    }
+    text_format(r->message,
+                status == RUN_ACTION_DONE
+                    ? "Node %s is retired. It would join again if it were started."
+                    : "node %s is not retired; correct the cause above, and repeat the command",
+                r->id);
+    if (status == RUN_ACTION_DONE) {
+        end_procedure(r, "done");
+        (void)close_earlier_runs(r, true, NULL); /* One that is still running ends by itself. */
+        advise_removal(&r->options->target, r->node.id, r->node.host, r->message);
+    }
+    return status;
+}
+
+static int run_steps(struct retirement *r)
+{
+    bool is_dry_run = r->options->dry_run;
+    if (!is_dry_run && !(begin_procedure(r) && share_step(r, "step 1 of 3, moving its replicas"))) {
+        return RUN_ACTION_FAILED;
+    }
+    int status = drain_node(r);
+    if (status != RUN_ACTION_DONE) {
+        return conclude(r, status);
+    }
+    if (is_dry_run) {
+        text_format(r->message, "Dry run: nothing was changed.");
+        return status;
+    }
+    if (!share_step(r, "step 2 of 3, stopping it") || !stop_node(r) ||
+        !share_step(r, "step 3 of 3, unregistering it")) {
+        text_add(r->message, "; repeat the command to continue");
+        return RUN_ACTION_FAILED;
+    }
+    return conclude(r, remove_node(r));
+}
+
 static int retire(struct retirement *r)
 {
     const struct options *o = r->options;
@@ -300,30 +430,7 @@ static int retire(struct retirement *r)
         text_format(r->message, "%s", text.text);
         return RUN_ACTION_FAILED;
     }
-    struct action_step drain = {.action = &action_drain, .words = {r->id}};
-    int status = r->node.is_broker ? action_steps_run(o, &drain) : RUN_ACTION_DONE;
-    if (status == RUN_ACTION_DONE && o->dry_run) {
-        text_format(r->message, "Dry run: nothing was changed.");
-        return status;
-    }
-    if (status == RUN_ACTION_DONE && !stop_node(r)) {
-        text_add(r->message, "; repeat the command to continue");
-        return RUN_ACTION_FAILED;
-    }
-    status = status == RUN_ACTION_DONE ? remove_node(r) : status;
-    r->message[0] = '\0';
-    if (!outage_hold_release(r->hold, r->message)) {
-        return RUN_ACTION_FAILED;
-    }
-    text_format(r->message,
-                status == RUN_ACTION_DONE
-                    ? "Node %s is retired. It would join again if it were started."
-                    : "node %s is not retired; correct the cause above, and repeat the command",
-                r->id);
-    if (status == RUN_ACTION_DONE) {
-        advise_removal(&o->target, r->node.id, r->node.host, r->message);
-    }
-    return status;
+    return run_steps(r);
 }
 
 int broker_retire_run(const struct options *o)
@@ -332,14 +439,12 @@ int broker_retire_run(const struct options *o)
     struct retirement r = {o, given, .plan.allows_outage = given->allows_outage,
                            .node.id = given->node};
     r.id = arena_printf(&r.arena, "%d", (int)r.node.id);
-    r.hold =
-        outage_hold_new(&o->target, o->timeout_ms,
-                        (struct outage_wish){.node = r.node.id,
-                                             .run_id = outage_hold_new_run_id(&r.arena, "retire"),
-                                             .is_retirement = true,
-                                             .allows_outage = given->allows_outage});
+    r.journal = change_journal_new();
+    change_journal_connect(r.journal, &o->target, o->timeout_ms);
     int status = retire(&r);
+    action_runner_print_notice(r.journal);
     outage_hold_free(r.hold);
+    change_journal_free(r.journal);
     arena_free(&r.arena);
     return action_steps_finish(o, status, r.message);
 }

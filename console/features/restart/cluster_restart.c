@@ -3,8 +3,10 @@
  * process, wait until it has caught up, restore its leaders, and remove the mark.
  *
  * Failure modes: any failure ends the run at the current node, and leaves the change entry
- * unfinished and the node marked. The same holds if the console is interrupted or killed. This user
- * continues from the change journal, and any other operator from the mark. */
+ * unfinished and the node marked. The same holds if the console is interrupted or killed. This
+ * machine continues from the change journal. Any other starts a new run from the mark or, between
+ * two nodes, from the ids in the stored change. It takes hosts from the cluster and the command
+ * from its own operator, so that a forged change can neither run a program nor name an address. */
 
 #include <unistd.h>
 
@@ -17,6 +19,7 @@
 #include "console/core/app/output/sampling.h"
 #include "console/core/change_journal/change_journal.h"
 #include "console/core/engine/rights.h"
+#include "console/core/engine/undo.h"
 #include "console/core/health/voters.h"
 #include "console/core/prediction/outage.h"
 #include "console/features/restart/abandoned_outage.h"
@@ -124,6 +127,7 @@ static int finish(const struct restart_run *run, const struct options *o, int st
     const char *result = is_unfinished                             ? "stopped"
                          : id != NULL && status != RUN_ACTION_DONE ? "partial"
                                                                    : results[status];
+    action_runner_print_notice(run->journal);
     if (status != RUN_ACTION_DONE) {
         PRINT_ERROR("%s", TEXT_SAFE(message));
     }
@@ -171,7 +175,8 @@ static struct outage_hold *new_hold(const struct restart_run *run, const struct 
         (struct outage_wish){.node = node->id,
                              .run_id = run->plan.run_id,
                              .next_nodes = restart_plan_list_next(&run->plan, node, &arena),
-                             .allows_outage = run->plan.allows_outage});
+                             .allows_outage = run->plan.allows_outage,
+                             .journal = run->journal});
 }
 
 static bool restart_node(struct restart_run *run, struct restart_node *node,
@@ -234,10 +239,10 @@ static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text 
         err_set(text,
                 "another barnabas process is restarting this cluster; see `barnabas change list`");
     }
-    struct change_entry *earlier =
-        e == ERR_NONE && is_new
-            ? change_journal_find_unfinished_procedure(run->journal, run->plan.cluster_id)
-            : NULL;
+    struct change_entry *earlier = e == ERR_NONE && is_new
+                                       ? change_journal_find_unfinished_procedure(
+                                             run->journal, run->plan.cluster_id, RESTART_ENTRY_KIND)
+                                       : NULL;
     if (earlier != NULL) {
         err_set(text,
                 "rolling restart %s of this cluster is unfinished; run `barnabas change continue "
@@ -295,6 +300,7 @@ static bool take_over(struct restart_run *run, const struct planned_outage *aban
     run->hold = new_hold(run, run->plan.nodes);
     outage_hold_allow_takeover(run->hold, abandoned);
     if (abandoned_outage_take_over(run->target, run->request_ms, run->hold, run->error)) {
+        restart_entry_close_abandoned(run->journal, abandoned, CONTINUED_STATUS);
         return true;
     }
     struct err_text text;
@@ -302,16 +308,18 @@ static bool take_over(struct restart_run *run, const struct planned_outage *aban
     if (change_journal_end_procedure(run->journal, "failed", &text) != ERR_NONE) {
         text_add(run->error, "; %s", text.text);
     }
+    RELEASE_AND_NULL(outage_hold_free, run->hold);
     RELEASE_AND_NULL(change_journal_free, run->journal);
     run->journal = change_journal_new();
     return false;
 }
 
-/* Where the plan of a run comes from. Exactly one member is not NULL. */
+/* Where the plan of a run comes from. Exactly one of the first three members is not NULL. */
 struct origin {
     const struct model *model;              /* A new restart. */
     const struct change_entry *resumed;     /* This user's change journal. */
     const struct planned_outage *abandoned; /* The mark of a run whose console has died. */
+    const struct change_entry *remote;      /* With `model`: the run that it continues, or NULL. */
 };
 
 static int begin(struct restart_run *run, const struct options *o, const char *title,
@@ -321,7 +329,11 @@ static int begin(struct restart_run *run, const struct options *o, const char *t
     struct err_text text;
     const char *bootstrap = o->target.bootstrap;
     struct unplanned_change change = {RESTART_ENTRY_KIND, title, "a restart cannot be reversed",
-                                      plan->cluster_id, bootstrap};
+                                      plan->cluster_id, .bootstrap = bootstrap};
+    if (origin.remote != NULL && change_journal_close(run->journal, origin.remote, CONTINUED_STATUS,
+                                                      false, &text) != ERR_NONE) {
+        return finish(run, o, RUN_ACTION_FAILED, text.text);
+    }
     enum err e =
         origin.resumed == NULL
             ? change_journal_begin_procedure(run->journal, &change, &text)
@@ -330,7 +342,8 @@ static int begin(struct restart_run *run, const struct options *o, const char *t
         plan->run_id =
             outage_hold_new_run_id(&plan->arena, change_journal_procedure_id(run->journal));
     }
-    if (e != ERR_NONE || restart_entry_write_plan(run->journal, plan, &text) != ERR_NONE) {
+    if (e != ERR_NONE || restart_entry_write_plan(run->journal, plan, &text) != ERR_NONE ||
+        restart_entry_share(run->journal, plan, &text) != ERR_NONE) {
         return finish(run, o, RUN_ACTION_FAILED, text.text);
     }
     return origin.abandoned == NULL || take_over(run, origin.abandoned)
@@ -394,9 +407,11 @@ static int plan_and_execute(struct restart_run *run, const struct options *o, co
 
 static struct restart_run new_run(const struct options *o)
 {
+    struct change_journal *journal = change_journal_new();
+    change_journal_connect(journal, &o->target, o->timeout_ms);
     return (struct restart_run){.target = &o->target,
                                 .request_ms = o->timeout_ms,
-                                .journal = change_journal_new(),
+                                .journal = journal,
                                 .lock_fd = -1,
                                 .active_controller = MODEL_NO_BROKER};
 }
@@ -414,11 +429,10 @@ static void free_run(struct restart_run *run)
 /* Returns true if the mark is of a run that this user has dismissed with `change forget`. */
 static bool is_forgotten(struct change_journal *journal, const struct planned_outage *mark)
 {
-    struct change_entry *entry = NULL;
+    struct change_entry *entry = restart_entry_of_mark(journal, mark);
     struct restart_plan plan = {0};
-    char *id = TEXT_FORMAT("%.*s", (int)strcspn(mark->run_id, " "), mark->run_id);
-    bool has_ended = change_journal_load(journal, id, &entry, NULL) == ERR_NONE &&
-                     entry->status[0] != '\0' && strcmp(entry->kind, RESTART_ENTRY_KIND) == 0 &&
+    bool has_ended = entry != NULL && entry->status[0] != '\0' &&
+                     strcmp(entry->kind, RESTART_ENTRY_KIND) == 0 &&
                      restart_entry_read(entry, &plan, NULL) == ERR_NONE && plan.run_id != NULL &&
                      strcmp(plan.run_id, mark->run_id) == 0;
     restart_plan_free(&plan);
@@ -426,7 +440,7 @@ static bool is_forgotten(struct change_journal *journal, const struct planned_ou
     return has_ended;
 }
 
-/* `change forget` does not connect to the cluster, so the next restart removes the run's mark.
+/* `change forget` may not reach the cluster, so the next restart removes the run's mark.
  * Returns true if it has removed one. */
 static bool remove_forgotten_marks(const struct restart_run *run, const struct options *o,
                                    const struct model *m)
@@ -531,10 +545,80 @@ int cluster_restart_end_outage(const struct options *o)
     return run_takeover(o, false);
 }
 
+/* Between two nodes, a run has no mark, and has left nothing half done. */
+static int restart_rest(struct restart_run *run, const struct options *o, const struct model *m,
+                        const struct change_entry *entry)
+{
+    struct err_text text;
+    struct action_brokers left = entry->stored.nodes_left;
+    const char *ids = planned_outage_join_nodes(&run->plan.arena, left.ids, left.count);
+    if (left.count == 0) {
+        err_set(&text,
+                "rolling restart %s lists no node that is left; run `barnabas change forget %s`",
+                entry->id, entry->id);
+    }
+    if (left.count == 0 || restart_plan_select(&run->plan, m, NULL, ids, &text) != ERR_NONE) {
+        return finish(run, o, RUN_ACTION_FAILED, text.text);
+    }
+    run->active_controller = m->quorum.leader;
+    run->plan.timeout_ms = DEFAULT_NODE_TIMEOUT_MS;
+    return execute(run, o, (struct origin){.model = m, .remote = entry});
+}
+
+static int resume_remote(struct restart_run *run, const struct options *o,
+                         const struct change_entry *entry)
+{
+    const struct model *m = NULL;
+    char why[ONCE_ERROR_BYTES];
+    if (restart_options_of(o)->command == NULL) {
+        PRINT_ERROR("the cluster does not store the --exec of %s; pass your own, or restart each "
+                    "node when you are asked",
+                    TEXT_SAFE(entry->author));
+    }
+    if (!poll_cluster(o, &m, why) || m == NULL) {
+        return finish(run, o, RUN_ACTION_UNKNOWN, why);
+    }
+    const struct model_planned_outages *all = planned_outages_of(m);
+    const struct planned_outage *mark = ARRAY_FIND(
+        it, all->items, all->count, starts_with(it->run_id, TEXT_FORMAT("%s ", entry->id)));
+    struct restart_options given = *restart_options_of(o);
+    struct options for_node = *o;
+    given.node = mark != NULL ? mark->node : MODEL_NO_BROKER;
+    for_node.own = &given;
+    int status = mark != NULL ? run_takeover(&for_node, true) : restart_rest(run, o, m, entry);
+    model_unref(m);
+    return status;
+}
+
+static int resume_retirement(const struct options *o, const struct change_entry *entry)
+{
+    struct restart_options given = *restart_options_of(o);
+    struct options for_node = *o;
+    given.node = entry->broker;
+    for_node.own = &given;
+    if (given.command == NULL) {
+        PRINT_ERROR("a retirement does not keep its --exec; pass your own, or stop the node when "
+                    "you are asked");
+    }
+    return broker_retire_run(&for_node);
+}
+
 static int resume(struct restart_run *run, const struct options *o,
                   const struct change_entry *entry)
 {
     struct err_text text;
+    bool is_retirement = str_equal(entry->kind, RETIREMENT_ENTRY_KIND);
+    const char *obstacle = undo_find_shared_obstacle(entry, TEXT_BUFFER);
+    if (is_retirement && (entry->status[0] != '\0' || entry->broker == MODEL_NO_BROKER)) {
+        obstacle = "it has ended";
+    }
+    if (obstacle != NULL) {
+        err_set(&text, "action %s cannot be continued: %.400s", entry->id, obstacle);
+        return finish(run, o, RUN_ACTION_FAILED, text.text);
+    }
+    if (is_retirement) {
+        return resume_retirement(o, entry);
+    }
     if (entry->status[0] != '\0') {
         err_set(
             &text,
@@ -542,15 +626,19 @@ static int resume(struct restart_run *run, const struct options *o,
             entry->id, entry->status);
         return finish(run, o, RUN_ACTION_FAILED, text.text);
     }
+    if (entry->is_remote) {
+        return resume_remote(run, o, entry);
+    }
     if (restart_entry_read(entry, &run->plan, &text) != ERR_NONE) {
         return finish(run, o, RUN_ACTION_FAILED, text.text);
     }
     return execute(run, o, (struct origin){.resumed = entry});
 }
 
-void cluster_restart_report_forgotten(const struct options *o, const char *id)
+void cluster_restart_report_forgotten(const struct options *o, struct change_journal *journal,
+                                      const char *id)
 {
-    struct restart_run run = new_run(o);
+    struct restart_run run = {.journal = journal};
     struct change_entry *entry = NULL;
     if (change_journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
         strcmp(entry->kind, RESTART_ENTRY_KIND) == 0 &&
@@ -570,7 +658,7 @@ void cluster_restart_report_forgotten(const struct options *o, const char *id)
         }
     }
     change_entry_free(entry);
-    free_run(&run);
+    restart_plan_free(&run.plan);
 }
 
 const struct parameter cluster_restart_resume_parameters[] = {
@@ -587,8 +675,9 @@ int cluster_restart_resume(const struct options *o)
     struct change_entry *entry = NULL;
     int status;
     const char *id = change_journal_resolve_unfinished(run.journal, o->words[0], TEXT_BUFFER);
-    if (change_journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
-        strcmp(entry->kind, RESTART_ENTRY_KIND) == 0) {
+    if (change_journal_load(run.journal, id, &entry, NULL) == ERR_NONE && entry->is_procedure &&
+        (str_equal(entry->kind, RESTART_ENTRY_KIND) ||
+         str_equal(entry->kind, RETIREMENT_ENTRY_KIND))) {
         status = resume(&run, o, entry);
     } else if (entry != NULL &&
                (given->command != NULL || given->timeout_ms != 0 || given->allows_outage)) {
@@ -596,7 +685,7 @@ int cluster_restart_resume(const struct options *o)
             o, RUN_ACTION_USAGE,
             "--exec, --node-timeout and --allow-outage apply only to a rolling restart");
     } else {
-        status = run_action(o);
+        status = run_action_with_journal(o, run.journal);
     }
     change_entry_free(entry);
     free_run(&run);

@@ -4,6 +4,8 @@
 #include "console/core/app/options.h"
 #include "console/features/restart/restart_command.h"
 
+struct change_journal;
+
 enum { DEFAULT_NODE_TIMEOUT_MS = 600000 };
 
 /* Strings are NULL unless given. */
@@ -55,9 +57,10 @@ int cluster_restart_end_outage(const struct options *o);
 /* Ends the run of `mark`, an abandoned mark of `m`, without running a command. */
 int end_outage_run(const struct options *o, const struct model *m,
                    const struct planned_outage *mark);
-/* Runs `change continue`: continues a rolling restart, and passes any other change to run_action().
- */
+/* Runs `change continue`: continues a rolling restart or a retirement, and passes any other change
+ * to run_action(). */
 int cluster_restart_resume(const struct options *o);
 /* If the change `id` is a rolling restart that has left a broker evacuated, prints the commands
  * that restore its leaders. */
-void cluster_restart_report_forgotten(const struct options *o, const char *id);
+void cluster_restart_report_forgotten(const struct options *o, struct change_journal *journal,
+                                      const char *id);

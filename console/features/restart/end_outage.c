@@ -6,6 +6,7 @@
 #include "console/features/brokers/brokers.h"
 #include "console/features/restart/abandoned_outage.h"
 #include "console/features/restart/commands.h"
+#include "console/features/restart/restart_entry.h"
 
 static bool remove_mark(const struct options *o, const struct model *m,
                         const struct planned_outage *mark, char why[TEXT_MAX])
@@ -15,7 +16,7 @@ static bool remove_mark(const struct options *o, const struct model *m,
         "end-outage",
         TEXT_FORMAT("End the %s of node %d", planned_outage_purpose(mark), (int)mark->node),
         "start another restart or retirement instead", text_or(m->cluster_id, ""),
-        o->target.bootstrap};
+        .bootstrap = o->target.bootstrap};
     struct change_journal *journal = change_journal_begin_direct(&change, &text);
     if (journal == NULL) {
         text_add(why, "%s", text.text);
@@ -24,6 +25,12 @@ static bool remove_mark(const struct options *o, const struct model *m,
     bool is_removed = abandoned_outage_remove(&o->target, o->timeout_ms, m, mark, why);
     change_journal_end_direct(journal, is_removed ? ACTION_DONE : ACTION_UNKNOWN,
                               is_removed ? "the mark is removed" : why);
+    if (is_removed) {
+        journal = change_journal_new();
+        change_journal_connect(journal, &o->target, o->timeout_ms);
+        restart_entry_close_abandoned(journal, mark, "ended early");
+        change_journal_free(journal);
+    }
     return is_removed;
 }
 

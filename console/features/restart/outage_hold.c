@@ -9,14 +9,14 @@
  * the end. If the console dies, the mark stays until another console takes it over. */
 #include "console/features/restart/outage_hold.h"
 
-#include <pwd.h>
-#include <unistd.h>
 #include <uv.h>
 
 #include "common/wire/kafka_error.h"
 #include "console/base/clock.h"
+#include "console/base/operator.h"
 #include "console/client/admin/private_apis.h"
 #include "console/client/admin/security.h"
+#include "console/core/change_journal/change_journal.h"
 #include "console/core/prediction/outage_conflicts.h"
 #include "console/core/snapshot/healing.h"
 #include "console/features/restart/node_watch.h"
@@ -38,6 +38,7 @@ struct answer {
 struct outage_hold {
     const struct target *target;
     int64_t request_ms;
+    struct change_journal *journal;
     struct admin admin;
     struct arena arena;
     struct planned_outage mark; /* quota_name is not NULL while a quota may exist. */
@@ -65,11 +66,9 @@ const char *outage_hold_new_run_id(struct arena *arena, const char *prefix)
 
 static const char *name_owner(struct arena *arena)
 {
-    const struct passwd *entry = getpwuid(getuid());
-    const char *user = entry != NULL ? entry->pw_name : TEXT_FORMAT("uid %u", (unsigned)getuid());
     char host[UV_MAXHOSTNAMESIZE];
     size_t size = sizeof host;
-    return arena_printf(arena, "%.64s@%.128s", text_or(getenv("SUDO_USER"), user),
+    return arena_printf(arena, "%.64s@%.128s", operator_login(TEXT_BUFFER),
                         uv_os_gethostname(host, &size) == 0 ? host : "an unnamed host");
 }
 
@@ -79,6 +78,7 @@ struct outage_hold *outage_hold_new(const struct target *target, int64_t request
     struct outage_hold *h = mem_zalloc(sizeof *h);
     h->target = target;
     h->request_ms = request_ms;
+    h->journal = wish.journal;
     h->allows_outage = wish.allows_outage;
     h->mark = (struct planned_outage){.node = wish.node,
                                       .run_id = arena_strdup(&h->arena, wish.run_id),
@@ -356,6 +356,7 @@ void outage_hold_renew(void *hold)
 {
     struct outage_hold *h = hold;
     int64_t interval_ms = planned_outage_silence_ms(!h->is_in_controller) / RENEWALS_PER_SILENCE;
+    change_journal_keep_alive(h->journal);
     if (node_watch_now_ms() - h->renewed_ms < interval_ms) {
         return;
     }

@@ -8,6 +8,7 @@
 #include "console/client/config/cluster_context.h"
 #include "console/core/snapshot/planned_outages.h"
 
+struct change_journal;
 struct outage_hold;
 
 struct outage_wish {
@@ -15,7 +16,8 @@ struct outage_wish {
     const char *run_id;
     const char *next_nodes; /* As in struct planned_outage. */
     bool is_retirement;
-    bool allows_outage; /* The marks of other nodes do not matter. */
+    bool allows_outage;             /* The marks of other nodes do not matter. */
+    struct change_journal *journal; /* Its procedure is renewed with the mark. May be NULL. */
 };
 
 enum hold_result { HOLD_GRANTED, HOLD_WAITING, HOLD_FAILED };

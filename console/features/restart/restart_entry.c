@@ -6,8 +6,11 @@
 
 #include "common/base/utf8.h"
 #include "console/base/json_strings.h"
+#include "console/core/app/options.h"
 #include "console/core/change_journal/change_file.h"
 #include "console/core/change_journal/change_journal.h"
+#include "console/core/change_journal/shared_change.h"
+#include "console/core/snapshot/planned_outages.h"
 
 enum err restart_entry_lock(const char *cluster_id, enum restart_lock lock, int *fd,
                             struct err_text *text)
@@ -84,6 +87,45 @@ enum err restart_entry_write_node(struct change_journal *l, const struct restart
                                   struct err_text *text)
 {
     return change_journal_write_note(l, encode_node(node), text);
+}
+
+enum err restart_entry_share(struct change_journal *l, const struct restart_plan *plan,
+                             struct err_text *text)
+{
+    AUTO_FREE int32_t *ids = mem_array((size_t)plan->node_count + 1, sizeof *ids);
+    int count = 0;
+    FOR_EACH(node, plan->nodes, plan->node_count) {
+        if (node->step != RESTART_DONE) {
+            ids[count++] = node->id;
+        }
+    }
+    return change_journal_share_progress(
+        l, TEXT_FORMAT("%d of %d done", plan->node_count - count, plan->node_count),
+        (struct action_brokers){ids, count}, text);
+}
+
+struct change_entry *restart_entry_of_mark(struct change_journal *l,
+                                           const struct planned_outage *mark)
+{
+    struct change_entry *entry = NULL;
+    const char *id = TEXT_FORMAT("%.*s", (int)strcspn(mark->run_id, " "), mark->run_id);
+    if (shared_change_is_id(id) && change_journal_load(l, id, &entry, NULL) == ERR_NONE &&
+        !entry->is_procedure) {
+        RELEASE_AND_NULL(change_entry_free, entry);
+    }
+    return entry;
+}
+
+void restart_entry_close_abandoned(struct change_journal *l, const struct planned_outage *mark,
+                                   const char *status)
+{
+    struct err_text text;
+    struct change_entry *entry = restart_entry_of_mark(l, mark);
+    if (entry != NULL && entry->status[0] == '\0' && entry->stored.version != 0 &&
+        change_journal_close(l, entry, status, true, &text) != ERR_NONE) {
+        PRINT_ERROR("%s", TEXT_SAFE(text.text));
+    }
+    change_entry_free(entry);
 }
 
 static bool apply_note(struct restart_plan *plan, const json_t *note)

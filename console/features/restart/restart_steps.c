@@ -67,7 +67,8 @@ bool restart_record(struct restart_run *run, struct restart_node *node, enum res
 {
     struct err_text text;
     node->step = step;
-    if (restart_entry_write_node(run->journal, node, &text) != ERR_NONE) {
+    if (restart_entry_write_node(run->journal, node, &text) != ERR_NONE ||
+        restart_entry_share(run->journal, &run->plan, &text) != ERR_NONE) {
         text_add(run->error, "%s%s", run->error[0] == '\0' ? "" : "; ", text.text);
         return false;
     }

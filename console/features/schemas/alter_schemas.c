@@ -265,6 +265,7 @@ static const struct action_service registry = {.select = select_registry};
 const struct action_ops action_schema_register = {
     REGISTRY_ACTION,
     .name = "schema-register",
+    .sharing = SHARES_TITLE,
     .parameters = schema_parameters,
     .parse = parse_schema,
     .plan = plan_register,
@@ -273,6 +274,7 @@ const struct action_ops action_schema_register = {
 const struct action_ops action_schema_level = {
     REGISTRY_ACTION,
     .name = "schema-set-compatibility",
+    .sharing = SHARES_PLAN,
     .arguments[1] = parse_level,
     .plan = plan_level,
     .replay.lasting_effect = "any registration of schemas under this level",

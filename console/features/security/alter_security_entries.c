@@ -27,6 +27,7 @@ static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 
 const struct action_ops action_security = {
     .name = "security",
+    .sharing = SHARES_PLAN,
     .replay.undo = undo,
     .replay.lasting_effect = "what clients were allowed or denied in the meantime",
 };

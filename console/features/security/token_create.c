@@ -142,6 +142,7 @@ static void list_rights(struct right_list *out, UNUSED const struct action_plan 
 
 const struct action_ops action_token_create = {
     .name = "token-create",
+    .sharing = SHARES_TITLE,
     .parameters = parameters,
     .parse = parse,
     .reads.needs.parts = 1u << MODEL_ACLS,

@@ -149,8 +149,8 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
     .replay.lasting_effect = "what the user was allowed or denied in the meantime",                \
     .replay.undo = replan_block, .replay.resume = replan_block
 
-const struct action_ops action_user_block = {BLOCKING, .name = "user-block",
+const struct action_ops action_user_block = {BLOCKING, .name = "user-block", .sharing = SHARES_PLAN,
                                              .reads.needs.parts = SECURITY_ENTRY_PARTS,
                                              .rights.on_cluster = ACL_ALTER};
-const struct action_ops action_user_unblock = {BLOCKING, .name = "user-unblock",
-                                               .rights.on_cluster = ACL_ALTER};
+const struct action_ops action_user_unblock = {
+    BLOCKING, .name = "user-unblock", .sharing = SHARES_PLAN, .rights.on_cluster = ACL_ALTER};

@@ -216,6 +216,7 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
 
 const struct action_ops action_set_aside_purge = {
     .name = "set-aside-purge",
+    .sharing = SHARES_TITLE,
     .parameters = parameters,
     .parse = parse,
     .reads.needs = {.parts = 1u << MODEL_SET_ASIDE},

@@ -704,7 +704,7 @@ void alter_configs_list_rights(struct right_list *out, const struct action_plan 
 }
 
 #define CONFIG_OPS                                                                                 \
-    .name = "config", .data_size = sizeof(struct config_spec),                                     \
+    .name = "config", .sharing = SHARES_PLAN, .data_size = sizeof(struct config_spec),             \
     .parameters = alter_configs_parameters, .parse = alter_configs_parse,                          \
     .reads.poll_scope = alter_configs_poll_scope, .plan = alter_configs_plan,                      \
     .advance = confirmed_time_await, .replay.undo = action_replan, ALTER_CONFIGS_OPS

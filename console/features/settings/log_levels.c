@@ -75,6 +75,7 @@ static bool plan_levels(struct action_plan *plan, const struct action_spec *spec
 
 const struct action_ops action_log_levels = {
     .name = "log-levels",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_broker},
     .parameters = parameters,
     .parse = set_subject,

@@ -23,6 +23,7 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 
 const struct action_ops action_subscription_config = {
     .name = "subscription-config",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_group},
     .parameters = alter_configs_parameters,
     .parse = parse,

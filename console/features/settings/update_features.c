@@ -193,6 +193,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_update_features = {
     .name = "features",
+    .sharing = SHARES_PLAN,
     .data_size = sizeof(struct feature_update),
     .reads.needs = {.parts = 1u << MODEL_SETTINGS, .features = true},
     .reads.is_fresh = is_fresh,

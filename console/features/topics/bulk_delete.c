@@ -314,6 +314,7 @@ static bool verify_groups(const struct action *a, const struct model *m, char no
 const struct action_ops bulk_delete_topics = {
     DELETION,
     .name = "topics-delete",
+    .sharing = SHARES_PLAN,
     .reads.poll_scope = poll_topics,
     .reads.is_fresh = topics_are_fresh,
     .rights.on_topics = ACL_DELETE,
@@ -323,12 +324,14 @@ const struct action_ops bulk_delete_topics = {
     .verify = verify_topics,
     .outcome.state_label = "topics",
     .replay.undo = undo_topics,
+    .replay.author_rights = &(const struct action_rights){.on_topics = ACL_DELETE},
     .replay.lasting_effect = "the failure of any writes while the topics were deleted",
 };
 
 const struct action_ops bulk_delete_groups = {
     DELETION,
     .name = "groups-delete",
+    .sharing = SHARES_PLAN,
     .reads.is_fresh = groups_are_fresh,
     .rights.on_groups = ACL_DELETE,
     .plan = plan_groups,

@@ -144,9 +144,9 @@ static bool verify_selection(const struct action *a, const struct model *m, char
 }
 
 #define GROWTH_OPS                                                                                 \
-    .name = "topic-grow", .rights.on_topics = ACL_ALTER, .preview.kafka_command = kafka_command,   \
-    .preview.confirm_hint = "y: add partitions", .send = send_request, .can_validate = true,       \
-    .outcome.failed = "Adding partitions failed",                                                  \
+    .name = "topic-grow", .sharing = SHARES_PLAN, .rights.on_topics = ACL_ALTER,                   \
+    .preview.kafka_command = kafka_command, .preview.confirm_hint = "y: add partitions",           \
+    .send = send_request, .can_validate = true, .outcome.failed = "Adding partitions failed",      \
     .replay.irreversible = "partitions cannot be removed"
 
 static const struct action_ops grow_selection = {

@@ -367,6 +367,7 @@ static void format_success(UNUSED const struct action *a, char headline[TEXT_MAX
 
 const struct action_ops action_topic_adopt = {
     .name = "topic-adopt",
+    .sharing = SHARES_TITLE,
     .parameters = parameters,
     .parse = parse,
     .reads.query = stray_survey_query,

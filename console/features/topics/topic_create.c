@@ -187,6 +187,7 @@ static enum err resolve(struct action_spec *spec, UNUSED const struct model *m,
 
 const struct action_ops action_topic_create = {
     .name = "topic-create",
+    .sharing = SHARES_PLAN,
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
     .parse = parse,

@@ -142,6 +142,7 @@ static enum err resolve_deletion(struct action_spec *spec, const struct model *m
 
 const struct action_ops action_topic_delete = {
     .name = "topic-delete",
+    .sharing = SHARES_PLAN,
     .rights.on_topics = ACL_DELETE,
     .plan = plan_deletion,
     .preview.kafka_command = kafka_command,
@@ -153,6 +154,7 @@ const struct action_ops action_topic_delete = {
     .outcome.failed = "Deletion failed",
     .replay.lasting_effect = "the failure of any writes while the topic was deleted",
     .replay.undo = undo,
+    .replay.author_rights = &(const struct action_rights){.on_topics = ACL_DELETE},
     .arguments = {action_spec_set_topic},
     .resolve = resolve_deletion,
 };

@@ -194,6 +194,7 @@ static enum batch_step await_brokers(struct action *a, const struct model *m, ch
 
 const struct action_ops action_topic_purge = {
     .name = "topic-purge",
+    .sharing = SHARES_TITLE,
     .arguments = {action_spec_set_topic},
     .parameters = parameters,
     .reads.query = query,

@@ -175,7 +175,8 @@ static bool plan_file(struct action_plan *plan, const struct json_file *f, const
                       struct err_text *text)
 {
     int topics = 0;
-    text_add(plan->title, "Delete records of the partitions in %s", TEXT_SAFE(f->path));
+    text_add(plan->title, "Delete records of the partitions in ");
+    action_add_path(plan, f->path);
     plan->phases = 1u << ACTION_PHASE_OFFSETS;
     plan->rows = arena_array(&plan->arena, (size_t)f->count + 1, sizeof *plan->rows);
     for (int i = 0; i < f->count && !plan->pending; i++) {
@@ -358,6 +359,7 @@ static const char *advise(enum kafka_error code)
 
 const struct action_ops action_topic_truncate = {
     .name = "topic-truncate",
+    .sharing = SHARES_PLAN,
     .data_size = sizeof(struct truncation),
     .arguments = {set_scope, set_position},
     .resolve = resolve,

@@ -240,6 +240,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_topic_undelete = {
     .name = "topic-undelete",
+    .sharing = SHARES_PLAN,
     .parameters = parameters,
     .parse = parse,
     .reads.needs.parts = 1u << MODEL_ACLS,

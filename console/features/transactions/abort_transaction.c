@@ -297,6 +297,7 @@ static void list_rights(struct right_list *out, const struct action_plan *plan,
 
 const struct action_ops action_abort_transaction = {
     .name = "abort-transaction",
+    .sharing = SHARES_PLAN,
     .reads.extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
     .arguments = {set_transaction},
     .reads.needs = {.parts = 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM | 1u << MODEL_ACLS,

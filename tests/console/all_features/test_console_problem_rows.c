@@ -402,7 +402,7 @@ static void test_every_named_object_is_a_problem_row(UNUSED void **state)
                                            "connector_failed",     "change_interrupted",
                                            "leader_not_preferred", "replication_throttled",
                                            "reassignment_running", "group_idle",
-                                           "not_checked"};
+                                           "not_checked",          "change_running"};
     HEALTH_EACH(id) {
         bool is_covered = ARRAY_ANY(key, nameless, ARRAY_LENGTH(nameless),
                                     str_equal(*key, health_condition_of(id)->key));

@@ -51,7 +51,7 @@ static void offer_resume(void)
     struct change_entry *record = change_entry_new();
     snprintf(record->id, sizeof record->id, "20261123-065131-00");
     record->title = "Evacuate the leaders of broker 1";
-    record->user = "anna";
+    record->user = record->author = "anna";
     record->reversible = true;
     static struct action_row rows[] = {{.topic = "orders", .after = 1},
                                        {.topic = "orders", .partition = 1, .after = 9}};

@@ -492,7 +492,7 @@ static void test_incomplete_files(void **state)
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
-        assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
+        assert_int_equal(change_file_create(root, CHANGE_ID_LOCAL, id, &fd, &why), ERR_NONE);
         assert_int_equal(write(fd, lines[i], strlen(lines[i])), (int)strlen(lines[i]));
         close(fd);
         assert_int_equal(change_journal_load(journal, id, &r, &why), ERR_CORRUPT);
@@ -511,7 +511,7 @@ static void test_excessive_row_count(void **state)
     int fd = -1;
     struct change_entry *r = NULL;
     assert_int_equal(change_file_create_dirs(root, &why), ERR_NONE);
-    assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
+    assert_int_equal(change_file_create(root, CHANGE_ID_LOCAL, id, &fd, &why), ERR_NONE);
     dprintf(fd, "{\"plan\":\"x\",\"rows\":10000001}\n");
     for (int i = 0; i < 20000; i++) {
         dprintf(fd, "{\"row\":%d}\n", i);
@@ -530,7 +530,7 @@ static void test_append_after_torn_line(void **state)
     int fd = -1;
     struct change_entry *r = NULL;
     assert_int_equal(change_file_create_dirs(root, &why), ERR_NONE);
-    assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
+    assert_int_equal(change_file_create(root, CHANGE_ID_LOCAL, id, &fd, &why), ERR_NONE);
     assert_int_equal(write(fd, torn, sizeof torn - 1), (int)sizeof torn - 1);
     assert_int_equal(change_file_append(fd, json_pack("{s:s}", "end", "done"), id, &why), ERR_NONE);
     close(fd);
@@ -550,7 +550,7 @@ static void test_ids_increase_when_clock_goes_back(void **state)
         char id[ACTION_ENTRY_ID_BYTES];
         int fd = -1;
         clock_freeze(clocks[i]);
-        assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
+        assert_int_equal(change_file_create(root, CHANGE_ID_LOCAL, id, &fd, &why), ERR_NONE);
         close(fd);
         assert_true(strcmp(id, last) > 0);
         snprintf(last, sizeof last, "%s", id);
@@ -558,7 +558,7 @@ static void test_ids_increase_when_clock_goes_back(void **state)
 }
 
 static const struct unplanned_change produce = {"produce", "Produce", "it is final", "id",
-                                                "host:1"};
+                                                .bootstrap = "host:1"};
 
 static void assert_undo_last_fails(const char *reason)
 {
@@ -588,7 +588,7 @@ static void test_last_passes_over_no_change(UNUSED void **state)
     change_journal_free(
         change_journal_begin_direct(&produce, &why)); /* As if the process were killed. */
     assert_undo_last_fails("(Produce) cannot be undone: it is final");
-    assert_int_equal(change_file_create(root, false, id, &fd, &why), ERR_NONE);
+    assert_int_equal(change_file_create(root, CHANGE_ID_LOCAL, id, &fd, &why), ERR_NONE);
     close(fd);
     assert_undo_last_fails("damaged");
 

@@ -118,6 +118,15 @@ static void update_context_monitor(struct app *app)
 
 static void schedule_replay(struct app *app);
 
+static void keep_sharing(struct app *app)
+{
+    change_journal_keep_alive(app->journal);
+    const char *notice = change_journal_take_notice(app->journal, TEXT_BUFFER);
+    if (notice != NULL) {
+        UI_WARN(&app->ui, "%s", notice);
+    }
+}
+
 static void process_ui_output(struct app *app)
 {
     /* During shutdown, send no more requests, but still write a finished action's result to the
@@ -140,6 +149,7 @@ static void process_ui_output(struct app *app)
     }
     update_poll_scope(app);
     executor_advance(&app->executor);
+    keep_sharing(app);
     screen_tasks_update(&app->tasks);
     update_context_monitor(app);
     poll_set_interval(app->session.poll, app->ui.interval_ms);
@@ -196,6 +206,7 @@ static void on_snapshot(void *ctx, const struct model *m)
     apply_restrictions(app, m->cluster_id);
     app->ui.now_ms = clock_ms();
     app->first_frame_ms = m->taken_ms >= app->first_frame_ms ? 0 : app->first_frame_ms;
+    change_journal_observe(app->journal, m);
     ui_show(&app->ui, m);
     /* Record any finished admin action in the change journal first. Otherwise the check below would
      * mistake it for an interrupted action. */
@@ -358,6 +369,9 @@ static void on_clock(uv_timer_t *timer)
     struct app *app = timer->data;
     app->dirty = true; /* Redraw to update the displayed age of the data. */
     record_snapshot(app);
+    if (app->journal != NULL) {
+        keep_sharing(app);
+    }
 }
 
 /* Shows the cluster's health in the window title, and rings the bell if the UI requested it. */
@@ -386,7 +400,7 @@ static bool is_idle(const struct app *app)
     enum action_state state = app->ui.action.state;
     return app->session.poll == NULL ||
            (poll_is_idle(app->session.poll) && screen_tasks_are_idle(&app->tasks) &&
-            app->executor.rights.pending_count == 0 &&
+            app->executor.rights.pending_count == 0 && !change_journal_is_writing(app->journal) &&
             (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
@@ -481,6 +495,9 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         /* This cannot fail, because the poller accepted the same bootstrap addresses. */
         ASSERT(e == ERR_NONE);
         app->journal = change_journal_new();
+        if (!o->target.standard_apis) {
+            change_journal_begin_sharing(app->journal, app->session.client);
+        }
         poll_set_annotator(app->session.poll, change_notices_apply, &app->notices);
         executor_init(&app->executor, app->journal, app->session.client, &app->ui.action,
                       on_action_response, app);
@@ -543,6 +560,9 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
             uv_close((uv_handle_t *)&app->keys, NULL);
         }
         uv_run(&app->session.loop, UV_RUN_NOWAIT);
+        if (app->journal != NULL) {
+            change_journal_end_sharing(app->journal);
+        }
         /* Save the final poll result, which the periodic timer may not have saved yet. */
         record_snapshot(app);
     }

@@ -142,7 +142,7 @@ bool group_position_commit(struct group_position *g, const struct scanner *scann
         struct unplanned_change change = {
             "consume", TEXT_FORMAT("Consume %s as group %s", g->topic, g->group),
             "use `group reset` to move the offsets back", scanner_client(scanner)->cluster_id,
-            g->options->target.bootstrap};
+            .bootstrap = g->options->target.bootstrap};
         g->journal = change_journal_begin_direct(&change, &g->error);
     }
     /* The id keeps these offsets from a new topic of the same name, whose first records the group

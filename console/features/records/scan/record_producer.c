@@ -350,7 +350,7 @@ static void advance(uv_timer_t *timer)
                                           TEXT_FORMAT("Produce records to %s%s%s", p->topic,
                                                       source[0] != '\0' ? " from " : "", source),
                                           "produced records cannot be withdrawn",
-                                          p->client.cluster_id, p->target->bootstrap};
+                                          p->client.cluster_id, .bootstrap = p->target->bootstrap};
         p->journal = change_journal_begin_direct(&change, &p->result.error);
         proceed(p);
     } else {

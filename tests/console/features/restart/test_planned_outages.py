@@ -3,6 +3,7 @@
 An operator's --exec command only leaves a file and waits for it to go, so the test decides when a node stops.
 """
 
+import json
 import os
 import signal
 import subprocess
@@ -160,6 +161,8 @@ def test_of_two_restarts_at_once_one_waits(start, software):
     report = second.run('cluster check', status=None)
     assert f'broker {node} is being restarted by {first.home.name}@' in report
     assert 'return-leaders' not in report
+    if software() is THIS_BUILD:
+        assert f'planned work by {first.home.name}: Rolling restart of 1 node: 0 of 1 done, for ' in report
     assert 'partition elect' not in report
     assert 'barnabas-planned-outage' not in second.run('quota list') + second.run('cluster export', status=None)
     assert 'whose console is still running' in second.run(f'cluster end-outage {node}', status=1)
@@ -188,6 +191,32 @@ def test_another_operator_continues_with_their_own_command(start, software):
     assert str(ann.home) not in bob.output()
     assert leaders(cluster) == [1, 2, 3]
     assert 'marked' not in ann.run('broker check 3 --wait')
+
+
+def find_change(operator, title):
+    rows = json.loads(operator.run('change list --format json'))
+    return next(row for row in rows if row['action'] == title)
+
+
+def test_another_operator_continues_a_restart_by_its_id(start):
+    cluster, ann, bob = start()
+    ann.start('cluster restart --broker 1,2')
+    first = ann.restart_node()
+    ann.wait('the second command runs', lambda: ann.stopping() == [3 - first])
+    title = 'Rolling restart of 2 nodes'
+    wait_for('the progress is shown', lambda: find_change(bob, title)['progress'] == '1 of 2 done', PATIENCE_S)
+    line = 'change continue ' + find_change(bob, title)['id']
+    assert 'ann@127.0.0.1 is running it now' in bob.run(line, status=1)
+    ann.kill()
+
+    wait_for('the lease lapses', lambda: find_change(bob, title)['status'] == 'interrupted', PATIENCE_S)
+    assert 'does not store the --exec of ann@' in bob.run(line + ' --dry-run')
+    bob.start(line)
+    assert bob.restart_node() == 3 - first
+    bob.finish()
+    assert 'has ended (continued by a later run)' in ann.run('change continue last', status=1)
+    assert 'interrupted' not in ann.run('cluster check', status=None)
+    assert leaders(cluster) == [1, 2, 3]
 
 
 def test_an_abandoned_mark_stays_until_it_is_ended(start):
@@ -239,9 +268,11 @@ def test_a_retirement_and_a_restart_exclude_each_other(start):
 
     assert bob.wait_for_command() == 4
     assert 'broker 4 was marked for a retirement' in ann.run('broker check 2', status=2)
+    assert 'planned work by bob: Retire node 4: step 2 of 3' in ann.run('cluster check', status=None)
     cluster.broker(4).stop(PATIENCE_S)
     (bob.home / 'node-4').unlink()
     bob.finish()
+    wait_for('the retirement has ended', lambda: find_change(ann, 'Retire node 4')['status'] == 'done')
     assert 'marked' not in ann.run('broker check 2 --wait')
 
 
