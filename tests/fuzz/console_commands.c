@@ -112,6 +112,8 @@ const struct console_command console_commands[] = {
     {"note add topic=t0 text", WIRE_ALTER_SHARED_ENTRY, NULL},
     {"note delete t1", WIRE_ALTER_SHARED_ENTRY, LISTED_NOTE},
     {"topic mute t0", WIRE_ALTER_SHARED_ENTRY, NULL},
+    {"change list --format json", WIRE_LIST_SHARED_ENTRIES, NULL},
+    {"cluster describe --handover", WIRE_LIST_SHARED_ENTRIES, NULL},
 };
 const size_t console_commands_count = ARRAY_LENGTH(console_commands);
 

@@ -37,6 +37,9 @@ struct model_event {
     /* The last selection (timeline_format_selection()) for which a node returned it, or NULL. */
     const char *selected_by;
 
+    /* The kind of an event that is neither recorded nor observed, such as "note", or NULL. */
+    const char *source;
+
     const struct model_event *incident; /* NULL in a summary. */
     /* A summary starts the list of its events, oldest first. It has the first one's id and time. */
     const struct model_event *next;

@@ -1,5 +1,6 @@
 /* The events view lists the incidents in the nodes' histories and the changes that only the console
- * has seen, newest first. The incident view has the full text of one incident's events. */
+ * has seen, with the groups' stalls and the notes and mutes, newest first. The incident view has
+ * the full text of one incident's events. */
 
 #include "console/base/time_format.h"
 #include "console/core/app/output/listing.h"
@@ -9,6 +10,7 @@
 #include "console/core/ui/commands.h"
 #include "console/core/views/view.h"
 #include "console/features/overview/commands.h"
+#include "console/features/overview/handover.h"
 #include "console/features/overview/screens.h"
 
 static void time_value(const struct row *row, struct cell *c)
@@ -110,11 +112,51 @@ static void add_incident(struct view *v, const struct model_event *incident)
     }
 }
 
+static bool is_limited(const struct view_target *s)
+{
+    return s->topic != NULL || s->group != NULL || s->broker != MODEL_NO_BROKER ||
+           s->events.from_ms != 0 || s->events.to_ms != 0 || s->events.user != NULL;
+}
+
+/* The first row leads to the hand-over if colleagues have been at work. */
+static const char handover_object[] = "hand-over";
+
+static void add_handover_row(struct view *v)
+{
+    const char *summary = handover_summarize(v->model, false, TEXT_BUFFER);
+    if (summary[0] != '\0') {
+        struct model_event e = {.at_ms = model_now_ms(v->model),
+                                .object = handover_object,
+                                .what = arena_printf(&v->arena, "last 24 h: %s", summary),
+                                .source = "press Enter for the list"};
+        table_add(&v->table,
+                  (struct row){{e.object, 0}, arena_dup(&v->arena, &e, sizeof e), v->model});
+    }
+}
+
+/* Adds those of `rest` that are not older than `from_ms`, and removes them from it. */
+static void add_unrecorded(struct view *v, struct handover *rest, int64_t from_ms)
+{
+    for (; rest->count > 0 && rest->items->event.at_ms >= from_ms; rest->items++, rest->count--) {
+        const struct handover_event *e = rest->items;
+        /* `cluster bundle` stores this view's JSON for strangers, who must not read the notes. */
+        bool is_private = e->type != HANDOVER_STALL && v->scope.events.rows == EVENT_ROWS_EVENTS;
+        if (!is_private && is_selected(&v->scope, &e->event)) {
+            table_add(&v->table, (struct row){{e->name, -e->event.at_ms}, &e->event, v->model});
+        }
+    }
+}
+
 static void load(struct view *v)
 {
     struct timeline_cursor cursor = {0};
+    struct handover unrecorded = handover_list_unrecorded(v->model, &v->arena);
     int64_t sequence = 0;
+    if (v->is_on_screen && !is_limited(&v->scope)) {
+        add_handover_row(v);
+    }
     for (const struct model_event *e; (e = timeline_next(v->model, &cursor)) != NULL;) {
+        add_unrecorded(v, &unrecorded, e->at_ms);
         if (e->next != NULL) {
             add_incident(v, e);
         } else if (is_selected(&v->scope, e)) {
@@ -124,6 +166,7 @@ static void load(struct view *v)
                       (struct row){{e->object, e->at_ms * 1000 + sequence}, e, v->model});
         }
     }
+    add_unrecorded(v, &unrecorded, INT64_MIN);
 }
 
 DEFINE_ROW_TEST(has_problem, struct model_event, it->severity != MODEL_HEALTH_OK)
@@ -146,8 +189,7 @@ static void add_head(const struct view *v, struct view_head *h)
             view_head_text(h, STYLE_WARNING,
                            timeline_describe_access_gap(m, gap, s->events.from_ms, text));
         }
-        if (s->topic != NULL || s->group != NULL || s->broker != MODEL_NO_BROKER ||
-            s->events.from_ms != 0 || s->events.to_ms != 0 || s->events.user != NULL) {
+        if (is_limited(s)) {
             HEAD_LINE(h, STYLE_DIM, "press 7 for all events");
         }
     }
@@ -189,7 +231,7 @@ static void add_details(UNUSED const struct view *v, const struct row *row, stru
         worst = significance_of(e) > significance_of(worst) ? e : worst;
     }
     HEAD_LINE(h, STYLE_NORMAL, "%s, %s", time_format_local(summary->at_ms, TEXT_BUFFER),
-              count == 0 ? "seen by this console"
+              count == 0 ? text_or(summary->source, "seen by this console")
                          : TEXT_FORMAT("%s event%s", TEXT_COUNT(count), text_plural(count)));
     HEAD_LINE(h, style_of(summary), "%s: %s", summary->object, summary->what);
     if (count > 1 && worst->severity != MODEL_HEALTH_OK &&
@@ -202,8 +244,14 @@ static bool open_incident(UNUSED const struct view *v, const struct row *row,
                           struct view_target *to)
 {
     const struct model_event *e = row->item;
-    *to = VIEW_TARGET(&view_incident, .events.id = e->id);
-    return e->id != 0;
+    bool is_handover = e->object == handover_object;
+    *to = VIEW_TARGET(is_handover ? &view_handover : &view_incident, .events.id = e->id);
+    return is_handover || e->id != 0;
+}
+
+void events_poll_past(struct view_poll *p)
+{
+    p->scope->past = true;
 }
 
 const struct view_ops view_events = {
@@ -220,7 +268,7 @@ const struct view_ops view_events = {
     .head = add_head,
     .details = add_details,
     .detail_rows = 7,
-    LISTING(.needs = NEEDS_HISTORY),
+    LISTING(.needs = NEEDS_HISTORY, .shell_parts = 1u << MODEL_SHARED, .poll = events_poll_past),
 };
 
 /* A row is one line of an event's text. Its owner is the event, and so is the first line's item. */
@@ -319,7 +367,7 @@ void events_prompt(struct ui *ui, const struct command_call *call)
     LOCAL_ARENA(arena);
     struct options o;
     struct err_text why;
-    struct view_target to = VIEW_TARGET(&view_events);
+    struct view_target to = VIEW_TARGET(call->command->view);
     if (options_parse_prompt(call, &arena, &o, &why) == ERR_NONE &&
         events_select(&o, ui->now_ms, &to, &why)) {
         view_stack_open_target(ui, &to);

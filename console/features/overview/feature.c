@@ -48,6 +48,11 @@ static const struct parameter event_parameters[] = {
     {.name = nullptr},
 };
 
+static const struct parameter handover_parameters[] = {
+    {OPTION_FROM, STORED_IN(struct event_options, from)},
+    {.name = nullptr},
+};
+
 static const struct command commands[] = {
     {"cluster check", "",
      "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
@@ -59,6 +64,10 @@ static const struct command commands[] = {
     {"cluster describe --events", "", "list what the nodes have recorded, grouped into incidents",
      .view = &view_events, .parameters = event_parameters, .limit_view = events_select,
      .prompt = events_prompt, .options = "filter", .example = "--from 12h", .position = 50},
+    {"cluster describe --handover", "",
+     "list what failed in the last day, who did what about it, and what is still running",
+     .view = &view_handover, .parameters = handover_parameters, .limit_view = events_select,
+     .prompt = events_prompt, .options = "filter", .example = "--from 3d"},
     {"cluster describe --id", "", "print only the cluster's id",
      .run = metadata_listings_cluster_id, .position = 100},
 
@@ -145,6 +154,11 @@ static const struct json_section json_sections[] = {
      "An array of [events](console.md#events-and-incidents). The newest incident is first, and the "
      "events of one incident are in the order of time.",
      .view = &view_events},
+    {"cluster describe --handover",
+     .text = "An array of `{at_ms, kind, description, author, id, status, unfinished, can_undo}`. "
+             "What is unfinished comes first, and then the newest. `kind` is `incident`, "
+             "`group_stalled`, `change`, `note`, `mute`, or `request` for a change that was made "
+             "with another tool. Only a `change` has an `id` and a `status`, as in `change list`."},
     {"cluster describe --id",
      .text = "An object, `{cluster_id}`. It takes no snapshot and needs no rights on the cluster, "
              "so it suits health checks. It waits up to `--timeout` for a broker, and exits with 1 "
@@ -170,8 +184,9 @@ const struct feature feature_overview = {
     .nouns = NOUNS({"cluster", "health and balance", .position = 10}),
     .commands = commands,
     .aliases = ALIASES({"overview", "cluster describe", .position = 10},
-                       {"events", "cluster describe --events", .position = 40}),
-    .views = VIEWS(&view_overview, &view_events, &view_incident),
+                       {"events", "cluster describe --events", .position = 40},
+                       {"handover", "cluster describe --handover", .position = 41}),
+    .views = VIEWS(&view_overview, &view_events, &view_incident, &view_handover),
     .tabs = TABS({"Overview", INPUT_VIEW_1, .view = &view_overview},
                  {"Events", INPUT_VIEW_7, .view = &view_events}),
     .subtabs = SUBTABS({"Topics", 60, "Events", .view = &view_events},

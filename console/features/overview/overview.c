@@ -15,6 +15,7 @@
 #include "console/core/term/column.h"
 #include "console/core/text/causes.h"
 #include "console/core/text/summary_fields.h"
+#include "console/features/overview/handover.h"
 #include "console/features/overview/hot_partition.h"
 #include "console/features/overview/overview_internal.h"
 #include "console/features/overview/problem_notes.h"
@@ -98,6 +99,7 @@ static void add_hot_partition(struct view *v, struct overview_line *l)
     l->partition = hot_partition_find(v->model);
     if (l->partition != NULL) {
         l->opens = view_named("partition");
+        l->label = "traffic";
         hot_partition_describe(v->model, l->partition, &l->cause);
         table_add(&v->table, (struct row){{"hot partition", 0}, l, v->model});
     }
@@ -109,11 +111,23 @@ static void add_cluster_note(struct view *v, struct overview_line *l)
     const struct shared_entry *note = problem_notes_find_on_cluster(v->model);
     if (note != NULL && v->is_on_screen) {
         l->opens = view_named("notes");
+        l->label = "note";
         l->cause.severity = MODEL_HEALTH_OK;
         text_add(l->cause.what, "%s", shared_writer_text(&note->author, TEXT_BUFFER));
         text_add(l->cause.symptoms, "%s", note->summary);
         l->cause.since_ms = note->author.time_ms;
         table_add(&v->table, (struct row){{"note", 0}, l, v->model});
+    }
+}
+
+/* A cluster that is healthy now says nothing else of the night. */
+static void add_handover(struct view *v, struct overview_line *l)
+{
+    bool is_healthy = model_evaluate_health(v->model) == MODEL_HEALTH_OK;
+    if (handover_summarize(v->model, is_healthy, l->cause.what)[0] != '\0') {
+        l->opens = &view_handover;
+        l->label = "last 24h";
+        table_add(&v->table, (struct row){{"hand-over", 0}, l, v->model});
     }
 }
 
@@ -166,6 +180,9 @@ static void load(struct view *v)
         l->remedy = choose_remedy(v->model, l);
         l->note = problem_notes_find(v->model, &l->cause);
         table_add(&v->table, (struct row){{l->cause.what, OVERVIEW_CAUSE_ROW}, l, v->model});
+    }
+    if (v->is_on_screen) {
+        add_handover(v, &o->handover_line);
     }
     add_hot_partition(v, &o->hot_line);
     add_cluster_note(v, &o->note_line);

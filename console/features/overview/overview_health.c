@@ -32,7 +32,7 @@ struct entries {
         const struct model_cause *cause;
         int full_rows; /* With all symptoms and the remedy. */
         int rows;      /* 0 if the cause is not shown. */
-    } at[MODEL_MAX_CAUSES + 2];
+    } at[MODEL_MAX_CAUSES + 3]; /* With the hand-over, the hot partition and a note. */
     int count;
     int problems; /* The number of entries before the first notice. */
     int selected; /* -1 if the cursor is not on a cause. */
@@ -244,7 +244,7 @@ static void draw_entry(const struct view *v, const struct entry *e, const struct
         screen_put(s, area.row, area.column + SEVERITY_CELLS, style, harms_glyph(next));
     } else {
         screen_put(s, area.row, area.column + 2, style,
-                   l.partition != NULL ? "traffic" : c->reason == MODEL_REASON_NONE ? "note" : model_severity_name(c->severity));
+                   text_or(l.label, model_severity_name(c->severity)));
         screen_restyle(s, area.row, right.column, MIN(text_cells(c->what), right.columns), style);
     }
     overview_since_value(&v->table.rows[v->table.shown[e->index]], &since);

@@ -19,6 +19,7 @@ enum { OVERVIEW_CAUSE_ROW = 1, OVERVIEW_FLOW_ROW = 2 };
 struct overview_line {
     /* Lines other than causes have only texts, and the reason MODEL_REASON_NONE. */
     struct model_cause cause;
+    const char *label; /* Replaces the severity of a line that is no cause, or is NULL. */
     bool is_total;
     const struct view_ops *opens;
     struct overview_remedy remedy;
@@ -51,6 +52,7 @@ struct overview {
     int cause_count;
     struct overview_line hot_line;
     struct overview_line note_line; /* Its text is the cluster's note. */
+    struct overview_line handover_line;
     struct overview_ranking brokers; /* By severity of their problems. */
     int flow_topic_count;            /* Including those that have no row. */
     /* The most important first: the problems in the chart's time, its other events, and the

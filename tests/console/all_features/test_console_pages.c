@@ -45,7 +45,7 @@ static void walk(const char *labels)
 
 static void test_the_interface_is_smaller_than_in_0_11(UNUSED void **state)
 {
-    enum { MAX_VIEWS = 46, FORMER_TABS = 18, MAX_LETTERS = 25 };
+    enum { MAX_VIEWS = 47, FORMER_TABS = 18, MAX_LETTERS = 25 };
     bool has_tab[PAGE_MAX_TABS] = {false};
     int letters = 0;
     ui_show(&ui, model);

@@ -67,8 +67,9 @@ struct field_table certificate_fields = STORED_TABLE(
 #define OWNER struct model_event
 GETTER(get_event_severity, model_health_name(it->severity))
 GETTER(get_event_age, model_now_ms(m) - it->at_ms)
-GETTER(get_event_kind, it->id == 0 ? "observed" : it->incident == NULL ? "incident"
-                                                : history_kind_info(it->kind)->name)
+GETTER(get_event_kind, it->id == 0 ? text_or(it->source, "observed")
+                       : it->incident == NULL ? "incident"
+                                              : history_kind_info(it->kind)->name)
 GETTER(get_event_node, it->id == 0 ? MODEL_NO_BROKER : it->node)
 GETTER(get_event_count, it->incident == NULL ? 1 : it->count)
 GETTER(get_incident_time, (it->incident == NULL ? it : it->incident)->at_ms)
@@ -82,7 +83,8 @@ struct field_table event_fields = STORED_TABLE(
     {AT(what), OUTPUT("description", TEXT, "event", "The change")},
     {DERIVED(get_event_age), COLUMN("age_ms", DURATION, "ago")},
     {AT(kind), .get = get_event_kind, JSON("kind", TEXT,
-        "Such as `node_crashed`, or `observed` for a change between two of the console's polls")},
+        "Such as `node_crashed` or `group_stalled`, or `observed` for a change between two "
+        "of the console's polls")},
     {AT(node), .get = get_event_node, JSON("node", BROKER, "The node concerned")},
     {AT(count), .get = get_event_count,
         JSON("count", COUNT, "The partitions, records or occurrences that the event summarizes")},
