@@ -24,7 +24,7 @@ UNAFFECTED = {'topic describe first', 'topic describe --config orders', 'group d
               'cluster describe --features', 'cluster describe --id', 'topic list --names'}
 LISTINGS = OF_GROUP | ALL_GROUPS | SIZES | BROKER_CONFIGS | UNAFFECTED
 # The mock has no APIs or objects for these, or they do not read one cluster's state. Tests with real brokers cover them.
-OTHERS = {'cluster list', 'cluster describe --links', 'cluster describe --events', 'change list', 'change describe', 'subscription list', 'topic describe --schema', 'transaction describe',
+OTHERS = {'cluster list', 'cluster describe --links', 'cluster describe --events', 'cluster describe --handover', 'change list', 'change describe', 'subscription list', 'topic describe --schema', 'transaction describe',
           'user list', 'user list --blocked', 'schema list', 'schema describe', 'connector list', 'connector describe', 'client list --failures',
           'acl list', 'quota list', 'policy list', 'token list', 'healing describe', 'backup list', 'topic list --deleted', 'set-aside list',
           'backup describe', 'mirror list', 'connector describe --offsets', 'connector list --plugins', 'partition describe',

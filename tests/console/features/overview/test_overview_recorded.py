@@ -4,6 +4,7 @@
 def test_overview_on_kafka(transcript):
     transcript.use_mock()
     transcript.show('cluster check', 'cluster describe', 'cluster describe --events', 'cluster describe --id')
+    transcript.run('cluster describe --handover --format json')
     for line in (
         'cluster list',
         'cluster list --format json',
