@@ -191,10 +191,12 @@ static const char *find_fault(const struct alter_shared_entry_request *request, 
                        request->expected_version != 0)) {
         return "a mute or a note has one object and no body or lease, and cannot be updated";
     }
-    bool are_valid =
-        ARRAY_ALL(object, objects.items, objects.count, is_valid_object(request->kind, object));
-    bool changes_nothing = ARRAY_ALL(object, objects.items, objects.count,
-                                     (object->operations & ~DESCRIBING_OPERATIONS) == 0);
+    bool are_valid = true;
+    bool changes_nothing = true;
+    FOR_EACH_ITEM(object, objects) {
+        are_valid &= is_valid_object(request->kind, object);
+        changes_nothing &= (object->operations & ~DESCRIBING_OPERATIONS) == 0;
+    }
     if (has_content && (!are_valid || (is_change && changes_nothing))) {
         return "an object has an invalid type, name or operation, or none is changed";
     }

@@ -102,7 +102,9 @@ def test_a_redacted_recording_has_no_notes(transcript):
         transcript.environment['XDG_STATE_HOME'] = str(transcript.folder / str(is_shown))
         assert transcript.execute(['--script', 'script', *options], program=CONSOLE_DRIVER).returncode == 0
         (note,) = json.loads(transcript.execute(['note', 'list', '--replay', 'last', '--format', 'json']).stdout)
-        assert [note['text'] == 'confidential', note['login'] == 'ana', note['object_name'] == 'billing'] == [is_shown] * 3
+        assert [note['text'] == 'confidential', note['login'] == 'ana', note['object_name'] == 'billing'] == [
+            is_shown
+        ] * 3
 
 
 def test_a_viewer_mutes_only_for_itself(transcript):
