@@ -1,8 +1,9 @@
 #include "console/core/model/recent_samples.h"
 
-DEFINE_ORDER(by_name, struct past_object, COMPARE(a->broker, b->broker),
-             COMPARE(a->is_commit, b->is_commit), COMPARE(a->partition, b->partition),
-             strcmp(a->topic, b->topic), strcmp(a->group, b->group));
+DEFINE_ORDER(by_numbers, struct past_object, COMPARE(a->broker, b->broker),
+             COMPARE(a->is_commit, b->is_commit), COMPARE(a->partition, b->partition));
+DEFINE_ORDER(by_name, struct past_object, by_numbers(a, b), strcmp(a->topic, b->topic),
+             strcmp(a->group, b->group));
 
 void recent_samples_sort(struct recent_samples *all)
 {

@@ -22,6 +22,7 @@
 #include <cmocka.h>
 
 #include "console/core/app/output/print_view_once.h"
+#include "console/core/model/recent_samples.h"
 #include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
 #include "console/core/snapshot/freshness.h"
@@ -556,6 +557,27 @@ static void test_the_first_frame_has_rates_and_trends(UNUSED void **state)
     world_free(&world);
 }
 
+/* The simulated cluster has only one topic and one group. */
+static void test_samples_belong_to_one_topic_and_group(UNUSED void **state)
+{
+    struct past_object objects[] = {{.group = "h", .is_commit = true, .topic = "a"},
+                                    {.group = "g", .is_commit = true, .topic = "b"},
+                                    {.group = "g", .is_commit = true, .topic = "a"},
+                                    {.group = "", .topic = "b"},
+                                    {.group = "", .topic = "a"}};
+    struct recent_samples all = {.objects = objects, .object_count = ARRAY_LENGTH(objects)};
+    recent_samples_sort(&all);
+    FOR_EACH(object, objects, ARRAY_LENGTH(objects)) {
+        const struct model_topic t = {.name = object->topic};
+        const struct model_group g = {.group = object->group};
+        const struct model_offset o = {.topic = object->topic};
+        assert_ptr_equal(object, object->is_commit
+                                     ? recent_samples_find_commits(&all, &g, &o)
+                                     : recent_samples_find_partition(
+                                           &all, &(struct model_partition){.topic = &t}));
+    }
+}
+
 /* The first commit is all that anyone knows of the group. */
 static void test_a_consumer_that_has_just_joined(UNUSED void **state)
 {
@@ -631,6 +653,7 @@ TEST_MAIN()
         SLOW_TEST(cmocka_unit_test(test_consumers_that_assign_partitions_themselves)),
         cmocka_unit_test(test_commands_answer_without_sampling),
         cmocka_unit_test(test_the_first_frame_has_rates_and_trends),
+        cmocka_unit_test(test_samples_belong_to_one_topic_and_group),
         cmocka_unit_test(test_a_consumer_that_has_just_joined),
         cmocka_unit_test(test_a_short_memory_is_never_ok),
         cmocka_unit_test(test_a_check_waits_for_a_commit_that_is_late),
