@@ -19,6 +19,7 @@
  * would be a duplicate waits longer (on_timeout). With acks=0 an error closes the connection, as in
  * Kafka, so that the producer refreshes its metadata. */
 #include "broker/api/batch_validation_job.h"
+#include "broker/api/expired_writes.h"
 #include "broker/api/handlers.h"
 #include "broker/api/produce_forwarding.h"
 #include "broker/api/request_audit.h"
@@ -66,6 +67,7 @@ struct produce_part {
     bool is_idempotent;
     struct replica_watch forwarded; /* `fire` is NULL unless the batch is being forwarded. */
     int32_t record_count; /* From the batch header, which has left the cache at the completion. */
+    int64_t expired_age_ms; /* From expired_writes_age_ms(). */
     struct txn_verified_partition *verified; /* NULL unless the batch is transactional. */
 };
 
@@ -191,6 +193,9 @@ static void count_for_client(const struct produce_part *part)
     if (request->throttled_kinds != 0 && !is_from_mirror(part->in) &&
         batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE) {
         throttling_check_batch_age(request, batch.max_timestamp);
+    }
+    if (part->expired_age_ms > 0) {
+        expired_writes_count(request, &part->topic_id, part->expired_age_ms);
     }
     struct client_transfer transfer = {.bytes_in = records->size, .records_in = part->record_count};
     client_count_transfer(&request->counted_as, &part->topic_id, part->in->index, transfer,
@@ -458,6 +463,11 @@ static void append_validated(struct produce_part *part, struct replica *replica,
     struct buf *rewritten = result->rewritten;
     bool is_local = produce->acks == 0 || (produce->acks == 1 && replica_responds_early(replica));
     int16_t acks = is_local ? 1 : -1;
+    if (result->error == KAFKA_NONE && !is_from_mirror(part->in)) {
+        part->expired_age_ms = expired_writes_age_ms(log_configuration(replica_log(replica)),
+                                                     result->summary.max_timestamp,
+                                                     env_timestamp_ms(produce->request->api->env));
+    }
     if (result->error != KAFKA_NONE) {
         part->append.error = result->error;
         part->append.message = result->message;
@@ -657,7 +667,7 @@ static bool validate_part(const struct produce_part *part, const struct log_conf
     const struct verified_range *range = frame_summary_find(request->decoded, offset);
     if (range != NULL && range->has_summary && range->size == size &&
         batch_summary_is_acceptable(data, size, &range->summary, config, now_ms)) {
-        *result = (struct validation_result){0};
+        *result = (struct validation_result){.summary = range->summary};
         return true;
     }
     return validate_batch(data, size, config, now_ms, budget, result);

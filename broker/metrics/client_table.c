@@ -261,6 +261,30 @@ void client_set_report(const struct client_ref *ref, const struct client_report 
     }
 }
 
+/* Two consumers on one host may share a client id. If one reads at offset 1000 and the other at 10,
+ * their fetches look like jumps in both directions, so a jump forwards withdraws the one back. */
+static void note_fetch(struct client_partition *entry, const struct client_transfer *fetch,
+                       int64_t now_ms)
+{
+    enum { SUCCESSION_MS = 60000 };
+    struct fetch_jump *jump = &entry->jump;
+    int64_t expected = entry->counters.next_offset;
+    bool is_new_connection = fetch->connected_ms != entry->counters.connected_ms;
+    if (fetch->fetch_offset < expected) {
+        bool continues = jump->from_offset > 0 &&
+                         (expected < jump->from_offset || now_ms - jump->last_ms < SUCCESSION_MS);
+        *jump = (struct fetch_jump){.from_offset = MAX(expected, jump->from_offset),
+                                    .to_offset = fetch->fetch_offset,
+                                    .first_ms = continues ? jump->first_ms : now_ms,
+                                    .last_ms = now_ms,
+                                    .is_new_connection = is_new_connection};
+    } else if (is_new_connection && fetch->fetch_offset >= jump->from_offset) {
+        *jump = (struct fetch_jump){};
+    }
+    entry->counters.next_offset = fetch->next_offset;
+    entry->counters.connected_ms = fetch->connected_ms;
+}
+
 void client_count_transfer(const struct client_ref *ref, const struct uuid *topic_id,
                            int32_t partition, struct client_transfer transfer, int64_t now_ms)
 {
@@ -296,6 +320,6 @@ void client_count_transfer(const struct client_ref *ref, const struct uuid *topi
     entry->counters.records_in += transfer.records_in;
     entry->counters.records_out += transfer.records_out;
     if (transfer.next_offset > 0) {
-        entry->counters.next_offset = transfer.next_offset;
+        note_fetch(entry, &transfer, now_ms);
     }
 }

@@ -71,6 +71,17 @@ struct client_transfer {
     int64_t records_in;
     int64_t records_out;
     int64_t next_offset; /* The offset after those that the latest Fetch returned, or 0. */
+    int64_t fetch_offset; /* The offset that this Fetch asked for. */
+    int64_t connected_ms; /* Tells its connection from the client's others. */
+};
+
+/* The latest time that a client fetched records of a partition again. */
+struct fetch_jump {
+    int64_t from_offset; /* The offset that it would have fetched next, or 0 without a jump. */
+    int64_t to_offset;
+    int64_t first_ms; /* Of the first of several jumps in close succession. */
+    int64_t last_ms;
+    bool is_new_connection; /* The client has restarted, or another has the same names. */
 };
 
 struct client_partition {
@@ -81,6 +92,7 @@ struct client_partition {
     int32_t partition;
     struct client_transfer counters;
     struct client_transfer earlier[2]; /* At client_table.earlier_ms. */
+    struct fetch_jump jump;
 };
 
 struct client_table {

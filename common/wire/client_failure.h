@@ -11,6 +11,8 @@ enum client_failure_kind {
     CLIENT_FAILURE_LOGIN,
     /* The leader has appended the batch, but the client's timeout has ended before the commit. */
     CLIENT_FAILURE_TIMED_OUT_WRITE,
+    /* The batch is stored and acknowledged, but its records are older than retention.ms. */
+    CLIENT_FAILURE_EXPIRED_WRITE,
     CLIENT_FAILURE_KINDS
 };
 
@@ -26,7 +28,8 @@ enum client_failure_state {
 static inline const char *client_failure_kind_name(enum client_failure_kind kind)
 {
     static const char *const NAMES[CLIENT_FAILURE_KINDS] = {
-        "exhausted limit", "failed write",        "rejected write", "denied access",
-        "exceeded quota",  "unsupported request", "failed login",   "timed-out write"};
+        "exhausted limit", "failed write",    "rejected write",
+        "denied access",   "exceeded quota",  "unsupported request",
+        "failed login",    "timed-out write", "expired write"};
     return NAMES[kind];
 }

@@ -6,6 +6,7 @@
 #define FEATURES(X)                                                                                \
     X(overview)                                                                                    \
     X(topics)                                                                                      \
+    X(traffic)                                                                                     \
     X(groups)                                                                                      \
     X(past)                                                                                        \
     X(brokers)                                                                                     \

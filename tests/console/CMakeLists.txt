@@ -36,6 +36,10 @@ unit_tests(test_console_deliveries FOLDERS ${folders} TESTS test_console_deliver
 unit_tests(test_console_past FOLDERS ${folders} TESTS test_console_past SOURCES fixtures/past_fixture.c
   USES ${console} history LINKS PkgConfig::JANSSON)
 
+# These tests also link the broker's activity store, and its tables of clients.
+unit_tests(console_traffic_tests FOLDERS features/traffic
+  SOURCES features/traffic/traffic_simulation.c features/traffic/broker_tables.c fixtures/past_fixture.c USES console_features history metrics)
+
 unit_tests(console_tests FOLDERS ${folders} SOURCES fixtures/screen_fixture.c fixtures/cluster_snapshot_fixture.c USES ${console} console_mock
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 

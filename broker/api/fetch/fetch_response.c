@@ -85,7 +85,9 @@ static void count_for_client(struct request *request, const struct fetch_part *p
         struct client_transfer transfer = {.bytes_out = part->result->range.size,
                                            .records_out = part->result->record_count,
                                            .next_offset = part->requested.fetch_offset +
-                                                          part->result->record_count};
+                                                          part->result->record_count,
+                                           .fetch_offset = part->requested.fetch_offset,
+                                           .connected_ms = request->context.connected_ms};
         client_count_transfer(&request->counted_as, &part->topic_id, part->requested.partition,
                               transfer, env_now_ms(request->api->env));
     }

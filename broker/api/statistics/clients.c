@@ -94,6 +94,17 @@ static void add_clients(const struct client_listing *r,
     }
 }
 
+static struct describe_statistics_response_fetch_jump *copy_jump(const struct client_listing *r,
+                                                                 const struct fetch_jump *jump)
+{
+    const struct describe_statistics_response_fetch_jump out = {
+        .to_offset = jump->to_offset,
+        .first_ms = jump->first_ms - r->started_ms,
+        .last_ms = jump->last_ms - r->started_ms,
+        .is_new_connection = jump->is_new_connection};
+    return jump->from_offset > 0 ? arena_dup(&r->request->arena, &out, sizeof out) : NULL;
+}
+
 static void add_partitions(const struct client_listing *r,
                            struct describe_statistics_response_client_section *out)
 {
@@ -122,6 +133,7 @@ static void add_partitions(const struct client_listing *r,
                 .records_in = p->counters.records_in,
                 .records_out = p->counters.records_out,
                 .next_offset = p->counters.next_offset,
+                .jump = copy_jump(r, &p->jump),
                 .earlier_bytes_in = earlier.bytes_in,
                 .earlier_bytes_out = earlier.bytes_out,
                 .earlier_records_in = earlier.records_in,

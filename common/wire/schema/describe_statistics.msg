@@ -337,6 +337,12 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       records_in int64 0-
       records_out int64 0-
       next_offset int64 0- tag 0 0-  # The offset after those that the latest Fetch returned, or 0.
+      # The latest Fetch that asked for records which the client had already received, or null.
+      jump fetch_jump 0- null 0- tag 1 0- default null
+        to_offset int64 0-
+        first_ms int64 0-  # Of the first of several such requests in close succession.
+        last_ms int64 0-
+        is_new_connection bool 0-  # The Fetch before it came on another connection.
       earlier_bytes_in int64 0- tag 12720 0-
       earlier_bytes_out int64 0- tag 12721 0-
       earlier_records_in int64 0- tag 12722 0-

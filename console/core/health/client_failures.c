@@ -13,7 +13,9 @@ static const enum model_reason_id REASONS[CLIENT_FAILURE_KINDS] = {
     [CLIENT_FAILURE_QUOTA] = MODEL_REASON_QUOTA_STARVES,
     [CLIENT_FAILURE_VERSION] = MODEL_REASON_UNSUPPORTED_REQUESTS,
     [CLIENT_FAILURE_LOGIN] = MODEL_REASON_FAILED_LOGINS,
-    [CLIENT_FAILURE_TIMED_OUT_WRITE] = MODEL_REASON_WRITES_TIME_OUT};
+    [CLIENT_FAILURE_TIMED_OUT_WRITE] = MODEL_REASON_WRITES_TIME_OUT,
+    /* These writes succeed. They are judged for each topic, which can be muted. */
+    [CLIENT_FAILURE_EXPIRED_WRITE] = MODEL_REASON_NONE};
 
 /* These are more specific than the advice of the condition. */
 static const struct {
@@ -26,6 +28,7 @@ static const struct {
     {"THROTTLING_QUOTA_EXCEEDED", "make the application reuse its producers; its idle ones are "
                                   "evicted gradually after 15 minutes"},
     {"UNKNOWN_TOPIC_OR_PARTITION", "create the topic, or correct its name in the client"},
+    {"retention.ms", "correct the producer's timestamps, or raise the topic's retention.ms"},
     {"audit_backlog", "find out why the broker's log is read or written too slowly"},
     {"TLS", "if the client is yours, check its security.protocol and both sides' certificates"},
 };

@@ -29,8 +29,10 @@ struct cause_object {
 struct model_cause {
     enum model_reason_id reason; /* The condition that selects the affected objects in a view. */
     enum model_health severity;  /* That of the worst symptom. OK means a notice. */
-    int64_t since_ms;            /* When the console first saw the condition, or 0. */
+    int64_t since_ms;            /* When it began or the console first saw it, or 0. */
     const char *group;           /* The affected group, owned by the snapshot, or NULL. */
+    const char *topic;           /* The same for a topic whose traffic is the problem, */
+    const char *client_id;       /* and for the client at fault. */
     char what[TEXT_MAX];         /* For example "broker 2 is down". */
     char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
     char remedy[TEXT_MAX];       /* May be "". */

@@ -5,11 +5,15 @@
 #include "console/core/snapshot/groups/commit_history.h"
 #include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
+#include "console/core/snapshot/groups/offset_jump.h"
 
 const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX])
 {
     if (o->progress == MODEL_PROGRESS_UNKNOWN) {
         return NULL;
+    }
+    if (o->jump != NULL) {
+        return text_format(out, "jumped back, at %s", TEXT_NUMBER(o->jump->position));
     }
     bool is_mirrored = model_offset_is_copied(o) && o->progress == MODEL_KEEPS_UP;
     text_format(out, "%s", is_mirrored ? "mirrored" : model_progress_name(o->progress));
@@ -79,6 +83,7 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
                       : MODEL_REASON_GROUP_BEHIND,
         .severity = MODEL_HEALTH_OK,
         .group = g->group,
+        .client_id = group_diagnosis_client_id(g),
         .action = texts.action,
         .diagnosis = group_diagnosis_name(cause)};
     text_add(out->what, "%s", texts.what);
@@ -87,6 +92,7 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     const struct model_offset *o = group_diagnosis_offset(g);
     if (o != NULL) {
         cause_add_partition(out, o->topic, o->partition);
+        out->since_ms = o->jump != NULL ? MAX(o->jump->at_ms, 0) : 0;
     } else if (cause == GROUP_CAUSE_NOT_READY) {
         cause_add_object(out, CAUSE_TOPIC, g->obstacle->topic, 0);
     }
@@ -154,10 +160,12 @@ int model_group_causes(const struct model *m, const struct model_reason *r, stru
         struct model_cause *c = &out[count];
         if ((of_problems ? group_is_behind(g) : group_is_catching_up(g)) &&
             model_group_cause(g, c)) {
+            int64_t jumped_ms = c->since_ms;
             c->since_ms = r->count == 1 ? r->since_ms : 0;
             if (c->since_ms <= m->first_ms && find_onset_ms(g) != 0) {
                 c->since_ms = find_onset_ms(g);
             }
+            c->since_ms = jumped_ms != 0 ? jumped_ms : c->since_ms;
             if (model_sample_is_stale(m, g->offsets_read_ms)) {
                 text_add(c->symptoms, " (%s ago)", TEXT_AGE(model_age_ms(m, g->offsets_read_ms)));
             }
@@ -174,27 +182,6 @@ int model_group_causes(const struct model *m, const struct model_reason *r, stru
         count++;
     }
     return count;
-}
-
-char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX])
-{
-    int counts[GROUP_SYMPTOM_COUNT] = {0};
-    FOR_EACH(g, m->groups, m->unreachable_ms == 0 ? m->group_count : 0) {
-        /* A cause can be known before any symptom, such as a rebalance that does not end. An
-         * operator's reset is no such cause. */
-        bool is_failing = group_diagnosis_of(g)->cause > GROUP_CAUSE_REWOUND;
-        enum group_symptom symptom = group_diagnosis_symptom(g);
-        counts[symptom] += !g->muted && (is_failing || symptom != GROUP_SYMPTOM_NONE);
-    }
-    out[0] = '\0';
-    for (int s = GROUP_SYMPTOM_COUNT - 1; s >= 0; s--) {
-        const char *name = group_diagnosis_symptom_name((enum group_symptom)s);
-        if (counts[s] > 0) {
-            text_add(out, "%s%s %s", out[0] == '\0' ? "applications: " : ", ",
-                     TEXT_COUNT(counts[s]), name != NULL ? name : "at risk");
-        }
-    }
-    return out;
 }
 
 const struct model_offset *model_blocked_offset(const struct model *m,

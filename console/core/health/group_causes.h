@@ -19,9 +19,6 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out);
 bool group_is_behind(const struct model_group *g);
 bool group_is_catching_up(const struct model_group *g);
 bool group_is_idle(const struct model_group *g);
-/* Counts the groups that have a symptom and are not muted, as in "applications: 1 losing records, 2
- * stuck". Returns `out`, which is "" if there are none, or the cluster is unreachable. */
-char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX]);
 /* Describes the most urgent groups that have `r`, one of the first two conditions, and counts the
  * others in one more cause. Returns the number of causes. */
 int model_group_causes(const struct model *m, const struct model_reason *r,

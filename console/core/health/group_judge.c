@@ -456,6 +456,20 @@ static enum group_cause judge_stall(const struct facts *f, struct group_diagnosi
     return GROUP_CAUSE_STUCK;
 }
 
+static enum group_cause judge_rewind(const struct facts *f, struct group_diagnosis *d)
+{
+    const struct model_group *g = f->group;
+    const struct model_offset *jumped = ARRAY_FIND(o, g->offsets, g->offset_count, o->jump != NULL);
+    if (jumped == NULL) {
+        return GROUP_CAUSE_REWOUND;
+    }
+    int member = member_load_index(g, jumped);
+    d->offset = (int)(jumped - g->offsets);
+    d->member = member < g->member_count ? member : -1;
+    d->count = ARRAY_SUM(int, o, g->offsets, g->offset_count, o->jump != NULL);
+    return GROUP_CAUSE_JUMPED_BACK;
+}
+
 /* A symptom in a task that is running has another cause. */
 static enum group_cause judge_restore(const struct facts *f, UNUSED struct group_diagnosis *d)
 {
@@ -484,7 +498,7 @@ static enum group_cause judge_progress(const struct facts *f, struct group_diagn
     case MODEL_STALLED:
         return judge_stall(f, d);
     case MODEL_REWOUND:
-        return GROUP_CAUSE_REWOUND;
+        return judge_rewind(f, d);
     case MODEL_FALLS_BEHIND:
         return judge_capacity(f, d);
     case MODEL_STOPPED:

@@ -2,6 +2,7 @@
  * committed offset advances in steps. Lag and rate are therefore compared only at commits, and the
  * time without a commit is compared with the group's own commit interval. */
 #include "console/core/health/group_progress.h"
+#include "console/core/health/group_jumps.h"
 #include "console/core/health/group_readiness.h"
 #include "console/core/health/group_restore.h"
 #include "console/core/health/group_runs.h"
@@ -918,6 +919,7 @@ void group_progress_update(struct model *draft, struct model_group *g,
     update_histories(draft, g, previous);
     group_restore_update(draft, g, previous);
     evaluate_offsets(draft, g, previous);
+    group_jumps_update(draft, g, previous);
     excuse_busy_members(g);
     member_load_update_trends(draft, g);
     if (group_type_of(g)->has_share_state) {

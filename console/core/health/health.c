@@ -2,6 +2,7 @@
 
 #include "console/core/health/health_conditions.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/parts.h"
 
@@ -226,6 +227,39 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
         }
     }
     return count + add_unread(m, out + count);
+}
+
+static void add_applications(int64_t count, const char *words, char out[TEXT_MAX])
+{
+    if (count > 0) {
+        text_add(out, "%s%s %s", out[0] == '\0' ? "applications: " : ", ", TEXT_COUNT(count),
+                 words);
+    }
+}
+
+char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX])
+{
+    int counts[GROUP_SYMPTOM_COUNT] = {0};
+    out[0] = '\0';
+    if (m->unreachable_ms != 0) {
+        return out;
+    }
+    FOR_EACH(g, m->groups, m->group_count) {
+        /* A cause can be known before any symptom, such as a rebalance that does not end. An
+         * operator's reset is no such cause. */
+        bool is_failing = group_diagnosis_of(g)->cause > GROUP_CAUSE_REWOUND;
+        enum group_symptom symptom = group_diagnosis_symptom(g);
+        counts[symptom] += !g->muted && (is_failing || symptom != GROUP_SYMPTOM_NONE);
+    }
+    for (int s = GROUP_SYMPTOM_COUNT - 1; s >= 0; s--) {
+        const char *name = group_diagnosis_symptom_name((enum group_symptom)s);
+        add_applications(counts[s], text_or(name, "at risk"), out);
+    }
+    HEALTH_EACH(id) {
+        const char *words = health_condition_of(id)->application;
+        add_applications(words != NULL ? m->counted[id] : 0, words, out);
+    }
+    return out;
 }
 
 bool model_health_is_denied(const struct model *m)

@@ -6,6 +6,7 @@
  * the detail screen, so the two agree. */
 #pragma once
 
+#include "console/base/text_format.h"
 #include "console/core/snapshot/model.h"
 
 /* The categories of data that must be polled to evaluate the cluster's health. */
@@ -50,6 +51,10 @@ enum { MODEL_MAX_REASONS = MODEL_REASON_COUNT + MODEL_PART_COUNT };
 int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASONS]);
 /* Formats a condition, such as "partitions offline: 12", and returns `out`. */
 char *model_reason_text(const struct model_reason *r, char *out, size_t size);
+/* Counts the groups that have a symptom and are not muted, and the objects of the conditions that
+ * have an `application`, as in "applications: 2 stuck, 1 gone quiet". The snapshot must be frozen.
+ * Returns `out`, which is "" if there are none, or the cluster is unreachable. */
+char *model_describe_symptoms(const struct model *m, char out[TEXT_MAX]);
 /* Returns a short name such as "offline" or "fenced", or "" for MODEL_REASON_NONE. */
 const char *model_reason_name(enum model_reason_id id);
 /* Each predicate tests whether a health condition affects an object. MODEL_REASON_NONE matches

@@ -42,6 +42,11 @@ struct health_condition {
     bool unfiltered;
     const char *name; /* Precedes the view's name in its title, as in "fenced brokers", or NULL. */
 
+    /* If the affected objects count among the applications in the headline, the words that follow
+     * their number, such as "gone quiet". Otherwise NULL. */
+    const char *application;
+    bool fails_applications; /* It is never harmless, so `cluster check --applications` fails. */
+
     /* The condition holds if a node reports its key, or if it affects any object. Each of these
      * functions may be NULL. of_partition is not called for a partition that is in sync and has its
      * preferred leader. */

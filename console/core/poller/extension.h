@@ -196,6 +196,10 @@ bool poll_has_overdue_call(const struct poll *p, int32_t broker);
 /* Returns true if `broker` is live and has no such request. */
 bool poll_can_call(const struct poll *p, int32_t broker);
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part);
+/* Fills newest_record of the topics that `is_wanted` selects, or of all if it is NULL. It belongs
+ * to the last stage, which follows the high watermarks. */
+typedef bool poll_topic_test(const struct model *m, const struct model_topic *t);
+void poll_request_newest_records(struct poll *p, poll_topic_test *is_wanted);
 
 /* Records the status of a listing of security entries. Returns true if its `count` entries should
  * then be added. */

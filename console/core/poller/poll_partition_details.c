@@ -144,19 +144,20 @@ static void add_lookup(struct list_offsets_builder *b, struct model_topic *t, in
     }
 }
 
-/* Reads the largest record timestamp of each topic (KIP-734) while the topics are listed. A broker
- * may read from disk for it, so a topic is looked up again only after a write or a failure. */
-void poll_request_newest_records(struct poll *p)
+/* Reads the largest record timestamp of topics (KIP-734). A broker may read from disk for it, so
+ * a topic is looked up again only after a write or a failure. */
+void poll_request_newest_records(struct poll *p, poll_topic_test *is_wanted)
 {
     struct list_offsets_builder b = {0};
     int64_t now_ms = clock_ms();
     int64_t budget = p->scope.everything ? INT64_MAX : LOOKUPS_PER_POLL;
-    FOR_EACH_MUTABLE(t, p->draft->topics, p->scope.topic_settings ? p->draft->topic_count : 0) {
+    FOR_EACH_MUTABLE(t, p->draft->topics, p->draft->topic_count) {
         /* Checking a topic reads all its partitions, so the idle ones take turns. */
         bool is_due = !t->is_idle || t->newest_record.requested_ms == 0 || p->scope.everything ||
                       p->is_refresh ||
                       (p->round + (uint64_t)(t - p->draft->topics)) % IDLE_CHECK_POLLS == 0;
-        if (budget > 0 && is_due && needs_lookup(p->draft, t, now_ms)) {
+        if (budget > 0 && is_due && (is_wanted == NULL || is_wanted(p->draft, t)) &&
+            needs_lookup(p->draft, t, now_ms)) {
             add_lookup(&b, t, now_ms);
             budget -= t->newest_record.missing_count;
         }

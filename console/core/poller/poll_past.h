@@ -2,7 +2,8 @@
  *
  * With poll_scope.past or all of POLL_MONITORED_PARTS, the overview is requested in
  * STAGE_STATISTICS, and is in the draft from STAGE_LEADERS on. The details follow in
- * STAGE_FOLLOWERS. Between two reads, snapshots share the last result. */
+ * STAGE_FOLLOWERS, and are in the draft from the next stage on. Between two reads, snapshots share
+ * the last result. */
 #pragma once
 
 #include "console/core/poller/responses/polling.h"

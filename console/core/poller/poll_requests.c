@@ -224,13 +224,16 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         poll_request_set_aside(p); /* It follows the stage that sets set_aside_round. */
         break;
     case STAGE_WATERMARKS:
+        past_reads_publish(p); /* The details may lead to further requests in this poll. */
         poll_request_watermarks(p);
         break;
     case STAGE_BACKLOGS:
         if (poll_part_in_scope(p, MODEL_MEMBERS)) {
             poll_request_backlogs(p);
         }
-        poll_request_newest_records(p);
+        if (p->scope.topic_settings) {
+            poll_request_newest_records(p, NULL);
+        }
         break;
     case STAGE_IDLE:
     case STAGE_COUNT:

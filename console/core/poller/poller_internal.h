@@ -38,8 +38,7 @@ bool poll_watches_log_dirs(const struct poll *p, int32_t broker);
 void poll_request_configs(struct poll *p);
 void poll_request_settings(struct poll *p);
 void poll_request_log_dirs(struct poll *p);
-void poll_request_newest_records(struct poll *p); /* Follows the high watermarks. */
-void poll_request_tiering(struct poll *p);        /* Follows the configs and the log directories. */
+void poll_request_tiering(struct poll *p); /* Follows the configs and the log directories. */
 /* Optional requests (poll_partition_details.c) for eligible leader replicas and the sizes of
  * replicas being reassigned. */
 void poll_request_eligible(struct poll *p);

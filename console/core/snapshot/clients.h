@@ -45,6 +45,14 @@ struct client_rates {
     int64_t milli[CLIENT_MEASURES] ROW(1);
 };
 
+/* The latest time that a client fetched records of a partition again. */
+struct client_jump {
+    int64_t to_offset;
+    int64_t first_ms; /* Of the first of several jumps in close succession, or 0 without a jump. */
+    int64_t last_ms;
+    bool is_new_connection; /* The client has restarted, or another has the same id and host. */
+};
+
 /* A client's traffic on one partition. Only the bytes, of record batches, and the records are set.
  */
 struct client_partition {
@@ -57,6 +65,7 @@ struct client_partition {
     int64_t next_offset; /* The offset after those that it last fetched. */
     int64_t active_ms;   /* When it last wrote or read a record. */
     int64_t first_ms;    /* When it first did so. */
+    struct client_jump jump; /* It is not recorded either. */
 };
 
 struct model_client {

@@ -36,7 +36,7 @@ enum model_progress {
     MODEL_KEEPS_UP,
     MODEL_STOPPED,      /* The partition has lag, no assigned member and no observed commit. */
     MODEL_FALLS_BEHIND, /* The group commits, but its lag keeps growing. */
-    MODEL_REWOUND,      /* The committed offset moved backwards. */
+    MODEL_REWOUND,      /* The committed offset, or the member's position, moved backwards. */
     /* The group has lag and has not committed for much longer than usual, although it is active:
      * the partition has a consumer, or the group is rebalancing. */
     MODEL_STALLED,
@@ -487,6 +487,7 @@ struct model_offset {
     enum model_progress progress ROW(16, FIELD_BOUNDED, .max = MODEL_BEYOND_END);
     /* Of a share group (deliveries.h); NULL if unknown. */
     struct model_deliveries *deliveries ROW(19);
+    struct offset_jump *jump ROW(22); /* See offset_jump.h. NULL if there is none. */
 };
 
 struct model_group;

@@ -6,6 +6,7 @@
 #include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/fields/rows.h"
 #include "console/core/snapshot/freshness.h"
+#include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/throughput.h"
 #include "console/core/text/causes.h"
@@ -66,6 +67,20 @@ static struct field_value list_causes(const struct field_source *at)
 {
     struct model_cause *causes = arena_array(at->arena, MODEL_MAX_CAUSES, sizeof *causes);
     return value_list(causes, model_causes(at->model, causes));
+}
+
+static struct field_value list_unusual(const struct field_source *at)
+{
+    struct model_cause *causes = arena_array(at->arena, MODEL_MAX_CAUSES, sizeof *causes);
+    int count = model_causes(at->model, causes);
+    int kept = 0;
+    FOR_EACH(c, causes, count) {
+        if (c->topic != NULL ||
+            str_equal(c->diagnosis, group_diagnosis_name(GROUP_CAUSE_JUMPED_BACK))) {
+            causes[kept++] = *c;
+        }
+    }
+    return value_list(causes, kept);
 }
 
 static struct field_value list_commands(const struct field_source *at)
@@ -205,6 +220,13 @@ static struct field_table cause_fields = TABLE(
     {MEMBER(group), JSON("group", TEXT, "The affected group, if any")},
     {MEMBER(diagnosis), JSON("diagnosis", TEXT, "The `diagnosis.cause` of the affected groups")},
 );
+static struct field_table unusual_fields = TABLE(
+    {DERIVED(get_cause_key), JSON("key", TEXT, "The key of its line in `causes`")},
+    {MEMBER(topic), JSON("topic", TEXT, "The topic whose traffic is unusual, or `null`")},
+    {MEMBER(group), JSON("group", TEXT, "The group that has jumped back, or `null`")},
+    {MEMBER(client_id), JSON("client_id", TEXT, "The producer or the member, if it is known")},
+    {MEMBER(since_ms), JSON("since_ms", TIME_OR_0, "When it began")},
+);
 #undef OWNER
 
 #define OWNER struct model_reason
@@ -276,6 +298,8 @@ struct field_table cluster_fields = TABLE(
     {DERIVED(get_complete),
         JSON("complete", FLAG, "False if some data could not be read or may be out of date")},
     {MEMBER(taken_ms), JSON("taken_ms", TIME_OR_0, "Time of the latest response")},
+    {DERIVED(list_unusual), .of = &unusual_fields,
+        JSON("unusual", LIST, "Each line of [unusual traffic](console.md#unusual-traffic)")},
 );
 #undef OWNER
 /* clang-format on */

@@ -1,1 +1,1 @@
-feature(USES feature_topics feature_brokers feature_groups)
+feature(USES feature_topics feature_brokers feature_groups feature_traffic)

@@ -9,6 +9,7 @@
 #include "console/core/health/broker_slowness.h"
 #include "console/core/health/group_causes.h"
 #include "console/core/health/group_progress.h"
+#include "console/core/health/health_conditions.h"
 #include "console/core/health/voters.h"
 #include "console/core/poller/stored_copies.h"
 #include "console/core/prediction/outage.h"
@@ -173,7 +174,18 @@ static bool lacks_evidence(const struct options *o, const struct model *m)
                          !(check_options_of(o)->waits && broker_pauses_of(b)->is_self_reported));
 }
 
-/* Adds the groups' symptoms to the cluster's summary. They change the result only on request. */
+static bool has_failing_application(const struct model *m)
+{
+    HEALTH_EACH(id) {
+        if (health_condition_of(id)->fails_applications && m->counted[id] > 0) {
+            return true;
+        }
+    }
+    return ARRAY_ANY(g, m->groups, m->group_count,
+                     !g->muted && group_diagnosis_of(g)->cause > GROUP_CAUSE_MAY_BE_STUCK);
+}
+
+/* Adds the applications' symptoms to the summary. They change the result only on request. */
 static enum model_health check_applications(const struct options *o, const struct model *m,
                                             enum model_health health, char summary[TEXT_MAX])
 {
@@ -182,8 +194,7 @@ static enum model_health check_applications(const struct options *o, const struc
     if (!check_options_of(o)->counts_applications || health > MODEL_HEALTH_OK) {
         return health;
     }
-    if (ARRAY_ANY(g, m->groups, m->group_count,
-                  !g->muted && group_diagnosis_of(g)->cause > GROUP_CAUSE_MAY_BE_STUCK)) {
+    if (has_failing_application(m)) {
         return MODEL_HEALTH_WARNING;
     }
     struct model_freshness listing =

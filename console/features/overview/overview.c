@@ -88,6 +88,7 @@ static void add_totals(struct view *v, struct overview_line *lines)
 static const struct view_ops *detail_view(const struct model_cause *c)
 {
     const char *name = c->group != NULL          ? "group"
+                       : c->topic != NULL        ? "partition"
                        : c->subject.name != NULL ? c->subject.view
                        : c->is_reported          ? NULL
                                                  : health_condition_of(c->reason)->view;
@@ -176,6 +177,7 @@ static void load(struct view *v)
     for (int i = 0; i < count; i++) {
         struct overview_line *l = &o->lines[o->cause_count++];
         l->cause = causes[i];
+        l->topic = l->cause.topic;
         l->opens = detail_view(&l->cause);
         l->remedy = choose_remedy(v->model, l);
         l->note = problem_notes_find(v->model, &l->cause);
@@ -197,7 +199,7 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
 {
     const struct overview_line *l = row->item;
     bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL ||
-                      l->cause.subject.name != NULL;
+                      l->cause.subject.name != NULL || l->topic != NULL;
     to->ops = l->opens;
     to->group = l->cause.group;
     to->name = l->cause.subject.name;
@@ -205,7 +207,7 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
         to->topic = l->partition->topic->name;
         to->partition = l->partition->partition;
     }
-    if (l->flow != NULL) {
+    if (l->topic != NULL) {
         to->topic = l->topic;
         to->partition = ANY_PARTITION;
     }
@@ -225,7 +227,7 @@ static struct row_id identify_problem(const struct model_cause *c)
 {
     bool has_broker = c->object_count > 0 && c->objects->kind == CAUSE_BROKER;
     enum model_reason_id reason = c->is_restart_step ? MODEL_REASON_FENCED : c->reason;
-    return (struct row_id){text_or(c->group, text_or(c->subject.name, "")),
+    return (struct row_id){text_or(c->group, text_or(c->topic, text_or(c->subject.name, ""))),
                            (has_broker ? c->objects->number * MODEL_REASON_COUNT : 0) + reason};
 }
 

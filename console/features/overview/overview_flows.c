@@ -1,5 +1,5 @@
 /* The overview's panel of data flows: the busiest topics, with their writers on the left and their
- * readers on the right.
+ * readers on the right. A topic with unusual traffic comes first, however quiet it is.
  *
  *   storefront     110/s ┬▶ page-views ─▶ recommendations  ~48s
  *   price-crawler   80/s ┘
@@ -14,6 +14,7 @@
 #include "console/features/groups/groups.h"
 #include "console/features/overview/overview_internal.h"
 #include "console/features/topics/topics.h"
+#include "console/features/traffic/traffic.h"
 
 enum {
     MAX_FLOW_LINES = 4,   /* Of one topic. Its page lists all writers and readers. */
@@ -105,6 +106,18 @@ static struct endpoints find_clients(struct view *v, const char *topic, enum cli
     return merged;
 }
 
+/* A writer that has stopped keeps its line for as long as that is unusual. */
+static struct endpoints find_writers(struct view *v, const struct model_topic *t)
+{
+    struct endpoints writers = find_clients(v, t->name, CLIENT_RECORDS_IN);
+    const struct unusual_traffic *traffic = traffic_of(t);
+    if (writers.count == 0 && traffic != NULL && traffic->client_id != NULL) {
+        writers.items[writers.count++] = (struct endpoint){
+            .name = arena_strdup(&v->arena, client_label(traffic->client_id, TEXT_BUFFER))};
+    }
+    return writers;
+}
+
 /* Without a group, the topic may still have readers that assign its partitions themselves. */
 static struct endpoints find_readers(struct view *v, const char *topic)
 {
@@ -165,8 +178,10 @@ static const struct model_topic *rank_topics(const struct model *m, struct overv
         /* A topic that is written in bursts keeps its line in between. */
         bool is_active =
             rate_milli > 0 || is_read[t - m->topics] || sparkline_is_active(&t->recent_rates);
-        if (t == furthest || (is_active && !t->internal)) {
-            overview_rank(out, t, t == furthest ? INT64_MAX : MAX(rate_milli, 0));
+        if (t == furthest || traffic_of(t) != NULL) {
+            overview_rank(out, t, t == furthest ? INT64_MAX : INT64_MAX - 1);
+        } else if (is_active && !t->internal) {
+            overview_rank(out, t, MAX(rate_milli, 0));
         }
     }
     return furthest;
@@ -184,7 +199,7 @@ static void describe_flow(const struct overview_flow *f, char out[TEXT_MAX])
     }
 }
 
-DEFINE_RANK(rank_flow, struct overview_flow, 0, MAX(it->rate_milli, 0))
+DEFINE_RANK(rank_flow, struct overview_flow, traffic_of(it->topic) != NULL, MAX(it->rate_milli, 0))
 
 void overview_load_flows(struct view *v, struct overview *o)
 {
@@ -196,7 +211,7 @@ void overview_load_flows(struct view *v, struct overview *o)
     for (int i = 0; i < topics.count; i++) {
         const struct model_topic *t = topics.top[i].item;
         flows[i] = (struct overview_flow){t, model_topic_throughput(t).rate_milli.number,
-                                          find_clients(v, t->name, CLIENT_RECORDS_IN),
+                                          find_writers(v, t),
                                           find_readers(v, t->name), t == furthest};
         rows[i] = (struct row){{t->name, 0}, &flows[i], v->model};
     }
@@ -333,7 +348,7 @@ static const struct topic_progress *progress_of(const struct row *row)
     return reader != NULL && reader->progress.group != NULL ? &reader->progress : NULL;
 }
 
-static void status_value(const struct row *row, struct cell *c)
+static void reader_status(const struct row *row, struct cell *c)
 {
     if (progress_of(row) != NULL) {
         group_detail_topic_status(c, row->owner, progress_of(row));
@@ -347,15 +362,33 @@ static void status_value(const struct row *row, struct cell *c)
     }
 }
 
+static bool is_problem(const struct cell *status)
+{
+    return status->style >= STYLE_NOTICE && status->style <= STYLE_CRITICAL;
+}
+
+/* The readers of a dead topic are "ok", so its first line has its own status instead. */
+static void status_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    const struct unusual_traffic *traffic =
+        l->flow != NULL && l->index == 0 ? traffic_of(l->flow->topic) : NULL;
+    reader_status(row, c);
+    if (traffic != NULL && !is_problem(c)) {
+        traffic_format_status(row->owner, traffic, c->text);
+        c->brief_bytes = 0;
+        c->style = traffic->change == TRAFFIC_PAUSED ? STYLE_NORMAL : STYLE_NOTICE;
+    }
+}
+
 /* A problem also colours the reader's name. */
 static void reader_value(const struct row *row, struct cell *c)
 {
     const struct endpoint *reader = endpoint_of(row->item, false);
     if (reader != NULL) {
         struct cell status = {0};
-        status_value(row, &status);
-        bool is_problem = status.style >= STYLE_NOTICE && status.style <= STYLE_CRITICAL;
-        cell_styled(c, is_problem ? status.style : STYLE_NORMAL, reader->name);
+        reader_status(row, &status);
+        cell_styled(c, is_problem(&status) ? status.style : STYLE_NORMAL, reader->name);
     }
 }
 
@@ -435,8 +468,8 @@ static void grant_lines(struct entry *e, int count, int *left)
     *left -= more;
 }
 
-/* Returns the rows that remain. The selected topic, and that of the reader that is furthest behind,
- * are shown however quiet they are. */
+/* Returns the rows that remain. The selected topic, that of the reader that is furthest behind, and
+ * those with unusual traffic are shown however quiet they are. */
 static int share_lines(struct entries *e, size_t selected, int left)
 {
     FOR_EACH_MUTABLE(entry, e->at, e->count) {
@@ -444,6 +477,9 @@ static int share_lines(struct entries *e, size_t selected, int left)
     }
     FOR_EACH_MUTABLE(entry, e->at, e->count) {
         grant_lines(entry, entry == e->at || entry->flow->has_furthest_reader, &left);
+    }
+    FOR_EACH_MUTABLE(entry, e->at, e->count) {
+        grant_lines(entry, traffic_of(entry->flow->topic) != NULL, &left);
     }
     for (int count = USUAL_FLOW_LINES; count <= MAX_FLOW_LINES; count++) {
         FOR_EACH_MUTABLE(entry, e->at, e->count) {

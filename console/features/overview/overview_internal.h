@@ -25,8 +25,8 @@ struct overview_line {
     struct overview_remedy remedy;
     const struct shared_entry *note; /* On the cause's object, or NULL. */
     const struct model_partition *partition; /* The hot partition, or NULL. */
-    const struct overview_flow *flow;        /* NULL, like `topic`, unless the row is a flow. */
-    const char *topic;
+    const struct overview_flow *flow;        /* NULL unless the row is a flow. */
+    const char *topic;                       /* Of the flow or of the cause, or NULL. */
 };
 
 /* The brokers, topics or events with the highest scores, highest first. */

@@ -28,6 +28,7 @@
 #include "console/features/groups/screens.h"
 #include "console/features/mirror/facts.h"
 #include "console/features/partitions/screens.h"
+#include "console/features/traffic/facts.h"
 #include "console/features/topics/screens.h"
 #include "tests/support/test_main.h"
 
@@ -296,6 +297,18 @@ static bool raise_by_restart(struct model *m, enum model_reason_id id)
     return id == health_condition_find("planned_outage");
 }
 
+static bool raise_by_traffic(struct model *m, enum model_reason_id id)
+{
+    m->is_recorded = true; /* It keeps the result that it has. */
+    for (enum traffic_change change = TRAFFIC_USUAL; change <= TRAFFIC_EXPIRED; change++) {
+        traffic_facts_of(m->topics)->unusual = NEW(unusual_traffic, change, .other_topic = "old");
+        if (health_condition_of(id)->application != NULL && model_reason_of_topic(id, m->topics)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool raise_on_voter(struct model *m, enum model_reason_id id)
 {
     struct model_voter voters[] = {
@@ -394,7 +407,7 @@ static void test_every_named_object_is_a_problem_row(UNUSED void **state)
     static bool (*const raise_functions[])(struct model *, enum model_reason_id) = {
         raise_on_broker,  raise_on_disk,   raise_on_mirror, raise_on_partition,
         raise_on_voter,   raise_by_client, raise_by_report, raise_by_acks_one,
-        raise_by_restart, raise_on_backup, raise_by_feature};
+        raise_by_restart, raise_on_backup, raise_by_feature, raise_by_traffic};
     /* These lines have only counts, or objects of other kinds. */
     static const char *const nameless[] = {"cluster_unreachable",  "no_quorum",
                                            "partitions_offline",   "waiting_for_disk_space",

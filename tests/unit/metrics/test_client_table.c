@@ -176,6 +176,50 @@ static void test_long_names_are_truncated_between_characters(void **state)
     assert_true(get("alice", name)->is_truncated);
 }
 
+/* Fetches ten records, and returns the client's entry for the partition. */
+static const struct client_partition *fetch(int64_t connection, int64_t offset, int64_t after_ms)
+{
+    static const struct uuid topic = {{1, 2, 3}};
+    struct client_binding binding = {0};
+    now_ms += after_ms;
+    client_bind(table, &binding, "alice", "10.0.0.7", wire_str("rdkafka"), now_ms);
+    client_count_transfer(&binding.ref, &topic, 0,
+                          (struct client_transfer){.bytes_out = 100,
+                                                   .next_offset = offset + 10,
+                                                   .fetch_offset = offset,
+                                                   .connected_ms = connection},
+                          now_ms);
+    client_unbind(&binding, now_ms);
+    return (const struct client_partition *)heavy_hitters_next(&table->partitions, &(uint32_t){0});
+}
+
+static void test_a_fetch_of_earlier_records_is_a_jump(UNUSED void **state)
+{
+    assert_int_equal(fetch(1, 990, 0)->jump.from_offset, 0);
+    assert_int_equal(fetch(1, 1000, 1000)->jump.from_offset, 0);
+    const struct fetch_jump *jump = &fetch(1, 0, 1000)->jump;
+    int64_t jumped_ms = now_ms;
+    assert_true(jump->from_offset == 1010 && jump->to_offset == 0 && !jump->is_new_connection);
+    /* A consumer that pauses a partition fetches some records twice. That is the same jump. */
+    fetch(1, 10, 1000);
+    fetch(1, 15, 300000);
+    assert_true(jump->first_ms == jumped_ms && jump->last_ms == now_ms && jump->to_offset == 15);
+    /* It is remembered after the consumer has caught up, until the next one. */
+    fetch(1, 2000, 1000);
+    assert_int_equal(jump->first_ms, jumped_ms);
+    fetch(2, 500, 300000);
+    assert_true(jump->first_ms == now_ms && jump->is_new_connection);
+}
+
+static void test_two_consumers_with_one_name_make_no_lasting_jump(UNUSED void **state)
+{
+    for (int i = 0; i < 5; i++) {
+        assert_int_equal(fetch(1, 1000 + 10 * i, 1000)->jump.from_offset, 0);
+        const struct fetch_jump *jump = &fetch(2, 10 * i, 1000)->jump;
+        assert_true(jump->first_ms == now_ms && jump->is_new_connection);
+    }
+}
+
 TEST_MAIN()
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -183,6 +227,8 @@ TEST_MAIN()
                                        TEST(test_heavy_clients_enter_a_full_table),
                                        TEST(test_many_partitions_do_not_hide_a_hot_one),
                                        TEST(test_a_replaced_entry_is_not_charged),
+                                       TEST(test_a_fetch_of_earlier_records_is_a_jump),
+                                       TEST(test_two_consumers_with_one_name_make_no_lasting_jump),
                                        TEST(test_long_names_are_truncated_between_characters)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

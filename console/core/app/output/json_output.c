@@ -246,6 +246,7 @@ void json_print_check(const struct model *m, enum model_health health, const cha
     change_file_set(o, "causes", encode_field(field_find(&cluster_fields, "causes"), &at));
     change_file_set(o, "reasons", encode_field(field_find(&cluster_fields, "reasons"), &at));
     change_file_set(o, "taken_ms", encode_field(field_find(&cluster_fields, "taken_ms"), &at));
+    change_file_set(o, "unusual", encode_field(field_find(&cluster_fields, "unusual"), &at));
     json_text_print_new(o, to);
 }
 

@@ -36,6 +36,7 @@ struct tracked_partition {
     int64_t created_ms;
     int64_t active_ms;
     int64_t next_offset;
+    struct client_jump jump;
     struct counter_window counters;
     char topic[];
 };
@@ -255,6 +256,12 @@ static void apply_partition(struct tracked_broker *b,
                                              [CLIENT_RECORDS_OUT] = from->records_out};
     p->active_ms = untrusted_quantity(from->active_ms);
     p->next_offset = MAX(from->next_offset, 0);
+    p->jump = from->jump == NULL
+                  ? (struct client_jump){0}
+                  : (struct client_jump){MAX(from->jump->to_offset, 0),
+                                         MAX(untrusted_quantity(from->jump->first_ms), 1),
+                                         untrusted_quantity(from->jump->last_ms),
+                                         from->jump->is_new_connection};
     set_counters(&p->counters, values, is_new && from->created_ms < b->latest_ms);
     const struct describe_statistics_response_client_counters earlier = {
         .bytes_in = from->earlier_bytes_in,
@@ -353,6 +360,15 @@ static int64_t unix_ms_of(const struct tracked_broker *b, int64_t ms)
     return MAX(b->received_ms - MAX(b->latest_ms - ms, 0), 1);
 }
 
+static struct client_jump jump_of(const struct tracked_broker *b, struct client_jump jump)
+{
+    if (jump.first_ms != 0) {
+        jump.first_ms = unix_ms_of(b, jump.first_ms);
+        jump.last_ms = unix_ms_of(b, jump.last_ms);
+    }
+    return jump;
+}
+
 /* Orders clients so that those of one user and host are neighbours. */
 DEFINE_ORDER(by_identity, struct model_client, strcmp(a->user, b->user), strcmp(a->host, b->host),
              a->client_id == NULL || b->client_id == NULL
@@ -377,13 +393,21 @@ static bool is_recent(const struct tracked_broker *b, int64_t active_ms)
     return active_ms >= b->start_ms || b->latest_ms - active_ms < CLIENT_LINGER_MS;
 }
 
+/* A consumer that has gone back fills its buffer, and may then fetch nothing for a long time. */
+static bool has_recent_fetches(const struct tracked_broker *b, const struct tracked_partition *p)
+{
+    enum { JUMP_LINGER_MS = 6 * 3600 * 1000 };
+    return is_recent(b, p->active_ms) ||
+           (p->jump.first_ms != 0 && b->latest_ms - p->jump.last_ms < JUMP_LINGER_MS);
+}
+
 /* Returns the client of a partition that is to be listed, or NULL. */
 static struct model_client *client_of(const struct tracked_broker *b,
                                       const struct tracked_partition *p)
 {
     const struct tracked_client *c = p == NULL ? NULL : b->clients[p->client_slot];
-    return c != NULL && c->entry_id == p->client_entry_id && is_recent(b, p->active_ms) ? c->listed
-                                                                                        : NULL;
+    return c != NULL && c->entry_id == p->client_entry_id && has_recent_fetches(b, p) ? c->listed
+                                                                                       : NULL;
 }
 
 static void list_partitions(struct merge *m, const struct tracked_broker *b)
@@ -411,7 +435,8 @@ static void list_partitions(struct merge *m, const struct tracked_broker *b)
                                           .has_read = p->counters.latest[CLIENT_BYTES_OUT] > 0,
                                           .next_offset = p->next_offset,
                                           .active_ms = unix_ms_of(b, p->active_ms),
-                                          .first_ms = unix_ms_of(b, p->created_ms)};
+                                          .first_ms = unix_ms_of(b, p->created_ms),
+                                          .jump = jump_of(b, p->jump)};
         }
     }
 }
@@ -497,6 +522,9 @@ static struct model_client merge_entries(struct merge *m, const struct model_cli
             all[kept - 1].has_written |= all[i].has_written;
             all[kept - 1].has_read |= all[i].has_read;
             all[kept - 1].next_offset = MAX(all[kept - 1].next_offset, all[i].next_offset);
+            if (all[i].jump.last_ms > all[kept - 1].jump.last_ms) {
+                all[kept - 1].jump = all[i].jump;
+            }
             all[kept - 1].active_ms = MAX(all[kept - 1].active_ms, all[i].active_ms);
             all[kept - 1].first_ms = MIN(all[kept - 1].first_ms, all[i].first_ms);
         } else {

@@ -9,6 +9,7 @@
 #include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
 #include "console/core/snapshot/groups/group_type.h"
+#include "console/core/snapshot/groups/offset_jump.h"
 #include "console/core/snapshot/groups/lag_history.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/snapshot/totals.h"
@@ -317,6 +318,8 @@ struct field_table offset_fields = STORED_TABLE(
         "Share groups only: what became of the delivered records; `null` on Apache Kafka")},
     {DERIVED(get_offset_unconfirmed), JSON("unconfirmed", FLAG,
         "The group's `offsets_unconfirmed`")},
+    {AT(jump), JSON("jump", OBJECT,
+        "Set if its member has gone back to before `committed`, and has not committed since")},
     {DERIVED(get_offset_redelivered), COLUMN("redelivered", COUNT, "redelivered")},
     {DERIVED(get_offset_expired), COLUMN("expired", COUNT, "expired")},
     {DERIVED(get_offset_rejected), COLUMN("rejected", COUNT, "rejected")},

@@ -2,11 +2,13 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/base/advice.h"
+#include "console/base/time_format.h"
 #include "console/core/snapshot/groups/client_groups.h"
 #include "console/core/snapshot/groups/deliveries.h"
 #include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
 #include "console/core/snapshot/groups/group_type.h"
+#include "console/core/snapshot/groups/offset_jump.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/snapshot/totals.h"
 
@@ -57,6 +59,9 @@ enum group_symptom group_diagnosis_symptom(const struct model_group *g)
     if (!group_diagnosis_is_problem(g)) {
         return GROUP_SYMPTOM_NONE;
     }
+    if (cause == GROUP_CAUSE_JUMPED_BACK) {
+        return GROUP_SYMPTOM_REREADS;
+    }
     bool fails_records =
         cause == GROUP_CAUSE_REJECTS_RECORDS || cause == GROUP_CAUSE_DISCARDS_RECORDS;
     return fails_records || g->progress == MODEL_BELOW_START ? GROUP_SYMPTOM_LOSES_RECORDS
@@ -70,6 +75,7 @@ const char *group_diagnosis_symptom_name(enum group_symptom symptom)
 {
     static const char *const names[GROUP_SYMPTOM_COUNT] = {
         [GROUP_SYMPTOM_FALLS_BEHIND] = "falling behind",
+        [GROUP_SYMPTOM_REREADS] = "re-reading",
         [GROUP_SYMPTOM_STUCK] = "stuck",
         [GROUP_SYMPTOM_LOSES_RECORDS] = "losing records"};
     return names[symptom];
@@ -409,6 +415,26 @@ static void explain_stall(const struct subject *s, struct group_explanation *out
     add_next_record(s, out->remedy);
 }
 
+static char *format_jump_time(const struct subject *s, char out[TEXT_MAX])
+{
+    return time_format_near(s->offset->jump->at_ms, s->group->offsets_read_ms, out);
+}
+
+static void explain_jump(const struct subject *s, struct group_explanation *out)
+{
+    const struct model_offset *o = s->offset;
+    int others = s->diagnosis->count - 1;
+    add_member(s, "", out->evidence);
+    text_add(out->evidence, " went back to offset %s of %s-%d at %s; position %s, committed %s",
+             TEXT_NUMBER(o->jump->to_offset), o->topic, (int)o->partition,
+             format_jump_time(s, TEXT_BUFFER), TEXT_NUMBER(o->jump->position),
+             TEXT_NUMBER(o->committed));
+    if (others > 0) {
+        text_add(out->evidence, ", and %s more partition%s", TEXT_COUNT(others),
+                 text_plural(others));
+    }
+}
+
 static void explain_transaction(const struct subject *s, struct group_explanation *out)
 {
     const struct model_backlog *b = model_backlog_of(s->offset);
@@ -666,6 +692,8 @@ static const struct {
         "make the producers spread these records, because only one member can read a partition"},
     [GROUP_CAUSE_SLOW_MEMBER] = {"slow member", "has a slow member", explain_slow_member,
         "check that consumer and its host, or replace it"},
+    [GROUP_CAUSE_JUMPED_BACK] = {"jumped back", "jumped back without committing", explain_jump,
+        "it processes old records again; unless that is intended, find out why it seeks"},
     [GROUP_CAUSE_STUCK] = {"stuck", "is stalled", explain_stall, NULL},
     [GROUP_CAUSE_LOCKS_EXPIRE] = {"locks expire", "lets its locks expire", explain_expired_locks,
         lock_remedy},
@@ -781,6 +809,12 @@ bool group_diagnosis_abridge(const struct model_group *g, char out[TEXT_MAX])
     if (group_diagnosis_of(g)->cause == GROUP_CAUSE_RESTORING) {
         out[0] = '\0';
         add_restored_tasks(g->restore, out);
+        return true;
+    }
+    if (group_diagnosis_of(g)->cause == GROUP_CAUSE_JUMPED_BACK) {
+        const struct subject s = subject_of(g);
+        text_format(out, "%s, %s", text_or(group_diagnosis_client_id(g), "a member"),
+                    format_jump_time(&s, TEXT_BUFFER));
         return true;
     }
     const struct model_offset *o = group_diagnosis_offset(g);

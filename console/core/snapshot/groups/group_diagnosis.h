@@ -24,6 +24,7 @@ enum group_cause {
     GROUP_CAUSE_UNEVEN_ASSIGNMENT,
     GROUP_CAUSE_HOT_PARTITION,
     GROUP_CAUSE_SLOW_MEMBER,
+    GROUP_CAUSE_JUMPED_BACK, /* A member reads old records again, without committing. */
     GROUP_CAUSE_STUCK,
     GROUP_CAUSE_LOCKS_EXPIRE, /* The workers of a share group are slower than the lock. */
     GROUP_CAUSE_OPEN_TRANSACTION,
@@ -43,6 +44,7 @@ enum group_cause {
 enum group_symptom {
     GROUP_SYMPTOM_NONE,
     GROUP_SYMPTOM_FALLS_BEHIND,
+    GROUP_SYMPTOM_REREADS,
     GROUP_SYMPTOM_STUCK, /* A partition does not advance while records wait. */
     GROUP_SYMPTOM_LOSES_RECORDS,
     GROUP_SYMPTOM_COUNT

@@ -1,0 +1,311 @@
+/* Tests what is usual with tables of facts, and when each report ends with a simulated cluster.
+ * Source: common/docs/console.md, "Unusual traffic". */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <cmocka.h>
+
+#include "console/core/snapshot/draft.h"
+#include "console/core/text/causes.h"
+#include "tests/console/features/traffic/traffic_simulation.h"
+#include "tests/support/test_main.h"
+
+constexpr int64_t MINUTE = USUAL_MINUTE_MS;
+constexpr int64_t HOUR = USUAL_HOUR_MS;
+constexpr int64_t TUESDAY_MS = INT64_C(1'767'700'800'000); /* 2026-01-06, 12:00 UTC. */
+constexpr int64_t FRIDAY_MS = TUESDAY_MS + (3 * USUAL_DAY_MS);
+
+/* A letter stands for a window, today's first. */
+static struct write_window window_of(char letter)
+{
+    switch (letter) {
+    case 's': /* Steady: ten records a second. */
+        return (struct write_window){true, false, 1000, 10'000};
+    case 'b': /* A burst in every five minutes. */
+        return (struct write_window){true, false, 5 * MINUTE, 10'000};
+    case 'l': /* A record in every 20 seconds. */
+        return (struct write_window){true, false, 20'000, 50};
+    case 'o': /* An outage. */
+        return (struct write_window){true, false, 30 * MINUTE, 8000};
+    case 'e': /* The writes end. */
+        return (struct write_window){true, false, 10 * HOUR, 4000};
+    case 'i': /* Idle. */
+        return (struct write_window){true, true, HOUR, 0};
+    default:
+        return (struct write_window){};
+    }
+}
+
+static const struct {
+    const char *name;
+    const char *windows;
+    int64_t silent_ms;
+    enum traffic_change expected;
+    int64_t last_write_ms;
+    int64_t restart_ms;
+} silences[] = {
+    {.name = "a short pause", "ssssssss", 20'000, TRAFFIC_USUAL},
+    {.name = "a deployment", "ssssssss", 100'000, TRAFFIC_PAUSED},
+    {.name = "a dead writer", "ssssssss", 2 * MINUTE, TRAFFIC_QUIET},
+    {.name = "the next morning", "ssssssss", 23 * HOUR, TRAFFIC_QUIET},
+    {.name = "a day later", "ssssssss", 24 * HOUR, TRAFFIC_USUAL},
+    {.name = "slow deployments", "ssssssss", 4 * MINUTE, TRAFFIC_PAUSED, .restart_ms = 3 * MINUTE},
+    {.name = "a Monday", "siisssss", 2 * MINUTE, TRAFFIC_QUIET},
+    {.name = "an outage yesterday", "sossssss", 2 * MINUTE, TRAFFIC_QUIET},
+    {.name = "a weekly maintenance", "ssssssso", HOUR, TRAFFIC_USUAL},
+    {.name = "a Friday evening", "ssssssse", 10 * HOUR, TRAFFIC_USUAL},
+    {.name = "a job that once ended by now", "sssessss", HOUR, TRAFFIC_USUAL},
+    {.name = "a weekly job", "siiiiiis", HOUR, TRAFFIC_USUAL},
+    {.name = "a holiday", "osssssss", HOUR, TRAFFIC_USUAL},
+    {.name = "between bursts", "bbbbbbbb", 14 * MINUTE, TRAFFIC_USUAL},
+    {.name = "three missing bursts", "bbbbbbbb", 15 * MINUTE, TRAFFIC_QUIET},
+    {.name = "chance", "llllllll", 6 * MINUTE, TRAFFIC_PAUSED},
+    {.name = "more than chance", "llllllll", 7 * MINUTE, TRAFFIC_QUIET},
+    {.name = "no earlier day", "s???????", HOUR, TRAFFIC_USUAL},
+    {.name = "a gap today", "?sssssss", HOUR, TRAFFIC_USUAL},
+    {.name = "one earlier day", "ss??????", 2 * MINUTE, TRAFFIC_QUIET},
+    {.name = "two days that differ", "ssi?????", HOUR, TRAFFIC_USUAL},
+    {.name = "the first Friday", "sssss???", HOUR, TRAFFIC_PAUSED, FRIDAY_MS},
+    {.name = "the second Friday", "ssssssss", HOUR, TRAFFIC_QUIET, FRIDAY_MS},
+};
+
+static void test_silences(UNUSED void **state)
+{
+    FOR_EACH(row, silences, ARRAY_LENGTH(silences)) {
+        int64_t last_ms = row->last_write_ms != 0 ? row->last_write_ms : TUESDAY_MS;
+        struct silence_evidence evidence = {last_ms, .restart_ms = row->restart_ms};
+        for (int i = 0; i < USUAL_WINDOWS; i++) {
+            evidence.windows[i] = window_of(row->windows[i]);
+        }
+        struct usual_silence usual = usual_learn_silence(&evidence);
+        enum traffic_change change =
+            usual_judge_silence(&usual, last_ms, row->silent_ms, last_ms + row->silent_ms);
+        if (change != row->expected) {
+            fail_msg("%s: %d instead of %d", row->name, (int)change, (int)row->expected);
+        }
+    }
+}
+
+/* Hours of the past, which otherwise has one record a second. */
+struct hours {
+    int ago; /* The newest of them began this many hours before the surge. */
+    int count;
+    int64_t rate; /* Records per second, or MODEL_UNKNOWN. */
+};
+
+static const struct {
+    const char *name;
+    int64_t rate;
+    int64_t minutes;
+    bool expected;
+    struct hours past[2];
+    int64_t before_milli;
+} surges[] = {
+    {.name = "five times the rate", 5, 60, false},
+    {.name = "six times the rate", 6, 3, true},
+    {.name = "a day later", 50, 24 * 60, false},
+    {.name = "six days of history", 50, 3, false, {{145, 48, MODEL_UNKNOWN}}},
+    {.name = "a gap on another day", 50, 3, true, {{40, 12, MODEL_UNKNOWN}}},
+    {.name = "a Monday morning", 50, 60, false, {{72, 100, 40}}},
+    {.name = "a holiday last week", 50, 60, false, {{1, 130, 40}}},
+    {.name = "a weekly job", 50, 30, false, {{170, 1, 30}}},
+    {.name = "one incident in the week", 50, 3, true, {{60, 1, 30}}},
+    {.name = "a usual burst", 50, 20, false, {{60, 1, 10}, {110, 1, 10}}},
+    {.name = "far more than a burst", 50, 40, true, {{60, 1, 10}, {110, 1, 10}}},
+    {.name = "an hourly job", 12, 5, false, .before_milli = 100},
+};
+
+static void test_surges(UNUSED void **state)
+{
+    enum { HOURS = 192 };
+    FOR_EACH(row, surges, ARRAY_LENGTH(surges)) {
+        struct rate_evidence e = {.now_ms = TUESDAY_MS + (row->minutes * MINUTE),
+                                  .since_ms = TUESDAY_MS,
+                                  .before_milli = row->before_milli != 0 ? row->before_milli : 1000,
+                                  .start_ms = TUESDAY_MS - (HOURS * HOUR),
+                                  .interval_ms = HOUR,
+                                  .record_count = HOURS};
+        for (int i = 0; i < HOURS; i++) {
+            const struct hours *h = ARRAY_FIND(
+                it, row->past, 2, HOURS - i >= it->ago && HOURS - i < it->ago + it->count);
+            e.records[i] = h == nullptr ? 3600 : model_known(h->rate) ? h->rate * 3600 : h->rate;
+        }
+        struct usual_rate usual = usual_learn_rate(&e);
+        const struct surge surge = {e.since_ms, row->rate * 1000, row->rate * row->minutes * 60};
+        if (usual_is_surge(&usual, &surge, false, e.now_ms) != row->expected) {
+            fail_msg("%s: the limits are %lld/1000 per second and %lld records", row->name,
+                     (long long)usual.surge_milli, (long long)usual.burst_records);
+        }
+    }
+}
+
+/* The times are seconds before now. The writer has a record a second, unless `to_records` is set.
+ */
+static const struct {
+    const char *name;
+    bool expected;
+    int64_t from[2];
+    int64_t to[2];
+    int64_t resumed;
+    bool is_quiet;
+    int64_t to_records;
+} moves[] = {
+    {.name = "a misspelled topic", true, .from = {9000, 180}, .to = {170, 0}},
+    {.name = "a rolling deployment", true, .from = {9000, 180}, .to = {800, 0}},
+    {.name = "too early to tell", false, .from = {9000, 90}, .to = {80, 0}},
+    {.name = "a short job", false, .from = {400, 180}, .to = {170, 0}},
+    {.name = "just after an upgrade", true, .from = {200, 180}, .to = {170, 0}, .is_quiet = true},
+    {.name = "a nightly job's report",
+     false,
+     .from = {200'000, 180},
+     .to = {170, 0},
+     .resumed = 5000},
+    {.name = "an archive beside the topic",
+     false,
+     .from = {900, 180},
+     .to = {900, 0},
+     .is_quiet = true},
+    {.name = "one last message", false, .from = {9000, 180}, .to = {170, 169}, .is_quiet = true},
+    {.name = "a heartbeat", false, .from = {9000, 180}, .to = {170, 0}, .to_records = 3},
+    {.name = "an hour later", false, .from = {9000, 4000}, .to = {170, 0}, .is_quiet = true},
+    {.name = "the writer has stopped",
+     false,
+     .from = {9000, 4000},
+     .to = {3990, 700},
+     .is_quiet = true},
+    {.name = "a day later", false, .from = {200'000, 90'000}, .to = {89'990, 0}},
+};
+
+static struct write_span span_of(const int64_t ago[2], int64_t records)
+{
+    return (struct write_span){TUESDAY_MS - (ago[0] * 1000), TUESDAY_MS - (ago[1] * 1000),
+                               records != 0 ? records : ago[0] - ago[1]};
+}
+
+static void test_moves(UNUSED void **state)
+{
+    FOR_EACH(row, moves, ARRAY_LENGTH(moves)) {
+        const struct move_evidence evidence = {
+            TUESDAY_MS, span_of(row->from, 0), span_of(row->to, row->to_records), row->is_quiet,
+            row->resumed != 0 ? TUESDAY_MS - (row->resumed * 1000) : 0};
+        if (usual_is_move(&evidence) != row->expected) {
+            fail_msg("%s", row->name);
+        }
+    }
+}
+
+/* What ends a report. These tests share a week, and each leaves the producer as it found it. */
+
+static struct sim week;
+
+static int run_week(UNUSED void **state)
+{
+    week = sim_new(1, PATTERN_FLAT);
+    week.rate = 10;
+    sim_start_recording(&week);
+    sim_run(&week, 8 * USUAL_DAY_MS);
+    return 0;
+}
+
+static int free_week(UNUSED void **state)
+{
+    sim_free(&week);
+    return 0;
+}
+
+static const struct model *expect_headline(struct model *draft, const char *expected)
+{
+    const struct model *m = sim_finish_poll(&week, draft);
+    assert_string_equal(model_describe_symptoms(m, TEXT_BUFFER), expected);
+    return m;
+}
+
+static struct model *begin_poll(const struct model *previous)
+{
+    return sim_begin_poll(&week, previous, week.now_ms);
+}
+
+static const struct model *expect_after(const struct model *m, int minutes, const char *expected)
+{
+    sim_run(&week, minutes * MINUTE);
+    return expect_headline(begin_poll(m), expected);
+}
+
+static void test_a_surge_keeps_its_start_until_it_ends(UNUSED void **state)
+{
+    int64_t began_ms = week.now_ms;
+    week.factor = 20;
+    const struct model *m = expect_after(nullptr, 2, "");
+    for (int i = 0; i < 20; i++) {
+        m = expect_after(m, 3, "applications: 1 surging");
+        assert_int_equal(traffic_of(&m->topics[SIM_READ])->since_ms, began_ms);
+    }
+    week.factor = 1;
+    m = expect_after(m, 2, "");
+    week.factor = 20;
+    week.client_id = "barnabas"; /* An operator replays records with `topic copy`. */
+    sim_run(&week, 5 * MINUTE);
+    m = expect_after(m, 5, "");
+    week.factor = 1;
+    week.client_id = nullptr;
+    model_unref(expect_after(m, 200, ""));
+    assert_int_equal(week.probe_count, 0); /* The stored week is enough. */
+}
+
+static void test_a_move_ends_with_a_reader_and_becomes_a_silence(UNUSED void **state)
+{
+    week.topic = SIM_UNREAD;
+    const struct model *m = expect_after(nullptr, 3, "applications: 1 writing unread");
+    struct model *draft = begin_poll(m);
+    draft->groups->subscriptions = arena_alloc(&draft->arena, sizeof *draft->groups->subscriptions);
+    draft->groups->subscriptions[draft->groups->subscription_count++].topic = "paymnets";
+    model_unref(expect_headline(draft, "applications: 1 gone quiet"));
+    draft = begin_poll(nullptr);
+    draft->topics[SIM_READ].muted = true;
+    model_unref(expect_headline(draft, ""));
+    draft = begin_poll(nullptr);
+    draft->security.restricted = true; /* A hidden group may read it. */
+    model_unref(expect_headline(draft, "applications: 1 gone quiet"));
+    week.topic = SIM_READ;
+    m = expect_after(nullptr, 1, "");
+    model_unref(expect_after(m, 200, ""));
+}
+
+static void test_a_silence_needs_a_reader_and_a_writable_topic(UNUSED void **state)
+{
+    week.factor = 0;
+    const struct model *m = expect_after(nullptr, 1, "");
+    assert_int_equal(traffic_of(&m->topics[SIM_READ])->change, TRAFFIC_PAUSED);
+    model_unref(expect_after(m, 2, "applications: 1 gone quiet"));
+    struct model *draft = begin_poll(nullptr);
+    draft->groups->member_count = 0;
+    draft->groups->offsets->member = -1;
+    model_unref(expect_headline(draft, ""));
+    draft = begin_poll(nullptr);
+    draft->topics[SIM_READ].internal = true;
+    model_unref(expect_headline(draft, ""));
+    draft = begin_poll(nullptr);
+    draft->topics[SIM_READ].min_insync = 2;
+    draft->topics[SIM_READ].partitions->replicas[1].in_sync = false;
+    m = sim_finish_poll(&week, draft);
+    assert_null(traffic_of(&m->topics[SIM_READ]));
+    m = expect_after(m, 1, ""); /* The producer gets the time for a restart again. */
+    m = expect_after(m, 2, "applications: 1 gone quiet");
+    week.down_until_ms = INT64_MAX; /* The broker that is down may have had the last writes. */
+    m = expect_after(m, 1, "");
+    week.down_until_ms = 0;
+    m = expect_after(m, 20 * 60, "applications: 1 gone quiet");
+    model_unref(expect_after(m, 4 * 60, ""));
+}
+
+TEST_MAIN()
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_silences),
+        cmocka_unit_test(test_surges),
+        cmocka_unit_test(test_moves),
+        cmocka_unit_test(test_a_surge_keeps_its_start_until_it_ends),
+        cmocka_unit_test(test_a_move_ends_with_a_reader_and_becomes_a_silence),
+        cmocka_unit_test(test_a_silence_needs_a_reader_and_a_writable_topic)};
+    return cmocka_run_group_tests(tests, run_week, free_week);
+}
