@@ -216,15 +216,17 @@ struct usual_rate usual_learn_rate(const struct rate_evidence *evidence)
         !model_known(find_busiest_near(e, e->since_ms - USUAL_WEEK_MS))) {
         return (struct usual_rate){};
     }
-    /* Last week may have had a holiday, or an outage. */
+    /* Last week may have had a holiday, or an outage. With two holidays, most days are idle, so the
+     * second busiest stands for a working day. */
     int64_t days[LAST_WEEK];
     for (int day = 1; day <= LAST_WEEK; day++) {
         days[day - 1] = MAX(find_busiest_near(e, e->now_ms - (day * USUAL_DAY_MS)), 0);
     }
-    int64_t most_days = find_median(days, LAST_WEEK);
+    ARRAY_SORT(days, LAST_WEEK, by_value);
+    int64_t busy_day = days[LAST_WEEK - 2];
     int64_t mean = find_mean(e, 0, e->record_count);
-    int64_t usual = last_week > most_days / 10 ? last_week : MAX(most_days, mean);
-    int64_t limit = MAX(USUAL_SURGE_RATIO * usual, 2 * most_days);
+    int64_t usual = last_week > busy_day / 10 ? last_week : MAX(busy_day, mean);
+    int64_t limit = MAX(USUAL_SURGE_RATIO * usual, 2 * busy_day);
     return (struct usual_rate){
         .rate_milli = MAX(usual_rate_milli_of(usual, e->interval_ms), 1),
         .surge_milli = MAX(usual_rate_milli_of(limit, e->interval_ms), USUAL_MIN_SURGE_MILLI),
