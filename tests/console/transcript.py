@@ -74,6 +74,7 @@ MASKS = [
     (r'(?m)^warning +broker \d is slow.*\n|"warning": "broker \d is slow[^"]*", ', ''),  # The machine is busy.
     (r'(?m)^barnabas: (waiting: |.*\d+ of \d+ done).*\n', ''),  # Reports of progress depend on the time.
     (rf'(\bby |"user": ?"){re.escape(getpass.getuser())}\b', r'\1<user>'),
+    (rf'("(?:author|updated_by)": ?"){re.escape(getpass.getuser())}\b', r'\1<user>'),
     (r'\b\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|\+00:?00)?', '<time>'),
     (r'(?<![\d:.])\d\d:\d\d:\d\d(\.\d+)?', '<time>'),
     (r'\b\d{8}-\d{6}[-\w]*', '<change>'),

@@ -310,7 +310,7 @@ class Maintenance(unittest.TestCase):
     def plans_locked(self):
         status, text = self.barnabas('change', 'list')
         self.assertEqual(status, 0)
-        return [line for line in text.splitlines() if line.endswith('running')]
+        return [line for line in text.splitlines() if ': running' in line]
 
 
 kafka = Variant('long', 'manual', SOFTWARE=KAFKA)
