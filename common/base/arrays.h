@@ -43,17 +43,19 @@
 /* A three-way comparison of numbers, for qsort(): -1 if a < b, 0 if equal, 1 if a > b. */
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 
-/* Defines a static comparison function for qsort() and bsearch() from up to three comparisons of
+/* Defines a static comparison function for qsort() and bsearch() from up to four comparisons of
  * the pointers `a` and `b`. The first that is not 0 decides. */
-#define DEFINE_ORDER(name, type, ...) DEFINE_ORDER_3(name, type, __VA_ARGS__, 0, 0, 0)
-#define DEFINE_ORDER_3(name, type, first, second, third, ...)                                      \
+#define DEFINE_ORDER(name, type, ...) DEFINE_ORDER_4(name, type, __VA_ARGS__, 0, 0, 0, 0)
+#define DEFINE_ORDER_4(name, type, first, second, third, fourth, ...)                              \
     static int name(const void *left, const void *right)                                           \
     {                                                                                              \
         const __typeof__(type) *a = left;                                                          \
         const __typeof__(type) *b = right;                                                         \
+        static_assert(sizeof((int[]){__VA_ARGS__}) <= sizeof(int[4]), "over four comparisons");    \
         int order = (first);                                                                       \
         order = order != 0 ? order : (second);                                                     \
-        return order != 0 ? order : (third);                                                       \
+        order = order != 0 ? order : (third);                                                      \
+        return order != 0 ? order : (fourth);                                                      \
     }
 
 /* Like qsort() and bsearch(), but `items` may be NULL if `count` is not positive. */

@@ -292,10 +292,34 @@ static void test_utf8_is_plain_checks_every_byte(void **state)
     }
 }
 
+struct four_keys {
+    int keys[4];
+};
+
+DEFINE_ORDER(compare_four_keys, struct four_keys, COMPARE(a->keys[0], b->keys[0]),
+             COMPARE(a->keys[1], b->keys[1]), COMPARE(a->keys[2], b->keys[2]),
+             COMPARE(a->keys[3], b->keys[3]))
+
+static void test_each_comparison_of_an_order_decides(UNUSED void **state)
+{
+    for (int first_difference = 0; first_difference < 4; first_difference++) {
+        struct four_keys lower = {};
+        struct four_keys higher = {};
+        higher.keys[first_difference] = 1;
+        for (int later = first_difference + 1; later < 4; later++) {
+            lower.keys[later] = 1;
+        }
+        assert_true(compare_four_keys(&lower, &higher) < 0);
+        assert_true(compare_four_keys(&higher, &lower) > 0);
+        assert_int_equal(compare_four_keys(&lower, &lower), 0);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_utf8_is_plain_checks_every_byte),
+        cmocka_unit_test(test_each_comparison_of_an_order_decides),
         cmocka_unit_test(arena_push_keeps_elements_and_doubles_the_array),
         cmocka_unit_test(arena_gives_zeroed_aligned_memory),
         cmocka_unit_test(slices_keep_their_buf),
