@@ -181,8 +181,8 @@ static bool judge_wait(const struct group_stalls *self, const struct partition_w
 
 static void update_stalls(struct group_stalls *self, const struct step *step)
 {
-    struct activity_record_stall *last = self->count > 0 ? &self->items[self->count - 1] : nullptr;
-    bool was_ongoing = last != nullptr && last->is_ongoing;
+    bool was_ongoing = self->count > 0 && self->items[self->count - 1].is_ongoing;
+    struct activity_record_stall *last = was_ongoing ? &self->items[self->count - 1] : nullptr;
     struct activity_record_stall stall;
     bool is_stalled =
         ARRAY_ANY(wait, self->waits, self->wait_count, judge_wait(self, wait, step, &stall));

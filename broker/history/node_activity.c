@@ -312,6 +312,7 @@ static void visit_file(struct node_activity *self)
     int64_t now_ms = node_activity_now_ms(self);
     drop_old_records(self, now_ms);
     bool has_changed = activity_store_take_change(self->store, self->file);
+    ASSERT(self->file >= 0 && self->file < ACTIVITY_FILES_MAX);
     bool is_missing = self->file < activity_file_count(self->store) &&
                       (self->existing_files >> self->file & 1) == 0 && self->file > 0;
     bool needs_header =

@@ -127,6 +127,9 @@ void cluster_changes_accept_plan(struct cluster_changes *c, const char *id,
 
 static struct change_entry *load_summary(const struct cluster_changes *c, const char *id)
 {
+    if (c->listing == nullptr) {
+        return nullptr;
+    }
     const struct shared_entry *listed = find_listed(c, id);
     return listed != nullptr ? shared_change_read_summary(listed, c->listing->principal) : nullptr;
 }
@@ -164,9 +167,15 @@ enum err cluster_changes_read(struct cluster_changes *c, const char *root, const
     enum err e = change_file_read(root, id, out, text);
     if (e == ERR_NONE) {
         cluster_changes_merge(c, *out);
-    } else if (e == ERR_NOT_FOUND && (*out = load_remote(c, id)) != nullptr) {
+    }
+    if (e != ERR_NOT_FOUND) {
+        return e;
+    }
+    *out = load_remote(c, id);
+    if (*out != nullptr) {
         return ERR_NONE;
-    } else if (e == ERR_NOT_FOUND && c != nullptr && c->error.text[0] != '\0') {
+    }
+    if (c != nullptr && c->error.text[0] != '\0') {
         err_set(text, "this machine lacks action %.60s, and the cluster cannot be asked: %.300s",
                 id, c->error.text);
     }

@@ -52,10 +52,10 @@ struct change_entry {
      * stored.objects may have made up all other members. */
     bool is_remote;
     struct stored_change stored;
-    int64_t run_id; /* Under which this machine writes it to the cluster, or 0 if it does not. */
-    int run_count;  /* How often a console has begun to do so. */
-    const char *group;  /* The target group, or empty. */
-    const char *topic;  /* The target topic, or empty. */
+    int64_t run_id;    /* Under which this machine writes it to the cluster, or 0 if it does not. */
+    int run_count;     /* How often a console has begun to do so. */
+    const char *group; /* The target group, or empty. */
+    const char *topic; /* The target topic, or empty. */
     const char *status; /* The final status; empty if the action was interrupted or is running. */
     const char *undone_by; /* The id of the entry that undid this one, or empty. */
     const char *undoes;    /* The id of the entry that this one undoes, or empty. */
@@ -63,7 +63,7 @@ struct change_entry {
     bool is_procedure;     /* See change_journal_begin_procedure(). */
     struct json_t *notes;  /* An array of a procedure's notes, oldest first, or NULL; owned. */
     int64_t started_ms;
-    int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
+    int32_t broker;                /* The target broker, or MODEL_NO_BROKER. */
     struct action_brokers brokers; /* Instead of `broker`, if there are several. */
     bool reversible;
     const char *irreversible; /* Why it is not; empty if the entry does not say. */
@@ -85,7 +85,7 @@ struct change_entry {
 #define CHANGE_UNDONE_EXTERNALLY "another change"
 
 struct change_entry *change_entry_new(void);
-void change_entry_free(struct change_entry *r); /* Accepts NULL. */
+void change_entry_free(struct change_entry *r);      /* Accepts NULL. */
 void change_entry_drop_rows(struct change_entry *r); /* Also drops the omissions. */
 /* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
 bool change_entry_has_recreated_topic(const struct change_entry *r, const struct model *m);

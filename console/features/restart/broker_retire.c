@@ -39,8 +39,8 @@ struct retirement {
     struct change_journal
         *journal;             /* Its procedure shows the progress; the steps have their own. */
     struct outage_hold *hold; /* NULL until the procedure has begun. */
-    bool is_hopeless;       /* Waiting cannot change `message`. */
-    char message[TEXT_MAX]; /* why the command ends, or a wait goes on */
+    bool is_hopeless;         /* Waiting cannot change `message`. */
+    char message[TEXT_MAX];   /* why the command ends, or a wait goes on */
 };
 
 /* Every running node fetches the metadata log, even if it is fenced. */

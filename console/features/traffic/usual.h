@@ -67,7 +67,7 @@ struct surge {
 
 struct rate_evidence {
     int64_t now_ms;
-    int64_t since_ms;     /* When the surge began. */
+    int64_t since_ms; /* When the surge began. */
     /* The lower of the rates in the ten minutes before that, and in those around USUAL_EARLIER_MS
      * before it, or MODEL_UNKNOWN. The first is misleading if a burst was interrupted. */
     int64_t before_milli;

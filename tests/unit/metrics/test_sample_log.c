@@ -1,6 +1,7 @@
 /* The samples of a trail are true and have no gap, whatever the load, within a fixed budget. */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stddef.h>
 
 #include <cmocka.h>
 

@@ -302,7 +302,9 @@ def test_a_colleague_sees_a_running_plan_and_continues_it():
     leader = cluster.wait_in_sync('moved', 1, 1)[0]['leader']
     ann.run('topic produce moved', stdin=(os.urandom(50000).hex() + '\n') * 100)
     running = ann.start(f'partition reassign moved {3 - leader} --throttle 1K')
-    change = wait_for('it runs', lambda: [row for row in bob.json('change list') if row['status'] == 'running'])[0]['id']
+    change = wait_for('it runs', lambda: [row for row in bob.json('change list') if row['status'] == 'running'])[0][
+        'id'
+    ]
     wait_for('it is planned work', lambda: 'planned work by ann: ' in bob.run('cluster check', status=None))
     assert 'ann@127.0.0.1 is running it now' in bob.run(f'change continue {change}', status=1)
 

@@ -99,7 +99,7 @@ def producing(cluster, client_id, topic, consumer=None, count=1, pause_s=0.2, ti
 
 
 def check(cluster, *options):
-    """Returns the exit status of `cluster check`, its summary, and its causes about topics and groups by their names."""
+    """Returns the exit status of `cluster check`, its summary, and its causes about topics and groups by name."""
     done = subprocess.run(
         [BARNABAS, '-b', cluster.bootstrap, 'cluster', 'check', '--format', 'json', *options],
         capture_output=True,
