@@ -51,7 +51,7 @@ def test_the_json_log_has_the_fields_of_each_change():
     assert [
         (line['action'], line.get('topic', line.get('group')))
         for line in lines
-        if line.get('topic') != '__consumer_offsets'
+        if line.get('topic') != '__consumer_offsets' and not line['action'].endswith('_shared_entry')
     ] == [
         ('create_topic', 'orders'),
         ('delete_offsets', group),
@@ -64,6 +64,7 @@ def test_the_json_log_has_the_fields_of_each_change():
         ('unblock_user', None),
         ('delete_topic', 'orders'),
     ]
+    assert sum(line['action'] == 'store_shared_entry' for line in lines) == 8  # One for each command.
 
 
 def test_a_user_name_cannot_imitate_another_line():

@@ -31,6 +31,7 @@ ADOPTION = {20023, 20024, 20025}
 RESET_OFFSETS = 20030
 DESCRIBE_LINKS = 20026
 HISTORY = {20027, 20028}
+SHARED_ENTRIES = {20033, 20034}
 BACKUPS = {*range(20005, 20012), 20013, 20018}
 TOPIC = 'orders-with-a-long-name.' * 8
 PARTITION = TOPIC + '-0'
@@ -124,7 +125,7 @@ class OneReplica(DamageTest):
             return conn.request(SKIP_DAMAGE, 0, b'\0' + name + topic_id + struct.pack('>iqq?b', 0, first_offset, next_offset, True, 0)).take('bih')[2]
 
         with Conn(self.leader().address) as conn:
-            self.assertEqual(advertised(b'barnabas') - advertised(b'librdkafka'), {RELAY, DESCRIBE_LINKS, SKIP_DAMAGE, DESCRIBE_STATISTICS, RESET_OFFSETS} | POLICIES | SET_ASIDE | BLOCKS | SELF_HEALING | BACKUPS | HISTORY | ADOPTION)
+            self.assertEqual(advertised(b'barnabas') - advertised(b'librdkafka'), {RELAY, DESCRIBE_LINKS, SKIP_DAMAGE, DESCRIBE_STATISTICS, RESET_OFFSETS} | POLICIES | SET_ASIDE | BLOCKS | SELF_HEALING | BACKUPS | HISTORY | ADOPTION | SHARED_ENTRIES)
             with open(files_of(self.leader(), PARTITION, 'partition.metadata')[0]) as file:
                 topic_id = base64.urlsafe_b64decode(file.read().split()[-1] + '==')
             self.assertEqual(skip_error(bytes(16), 100, 110), INCONSISTENT_TOPIC_ID)

@@ -28,7 +28,7 @@ OTHERS = {'cluster list', 'cluster describe --links', 'cluster describe --events
           'user list', 'user list --blocked', 'schema list', 'schema describe', 'connector list', 'connector describe', 'client list --failures',
           'acl list', 'quota list', 'policy list', 'token list', 'healing describe', 'backup list', 'topic list --deleted', 'set-aside list',
           'backup describe', 'mirror list', 'connector describe --offsets', 'connector list --plugins', 'partition describe',
-          'schema describe --text', 'schema describe --diff', 'partition list --under-replicated', 'broker list --apis'}
+          'schema describe --text', 'schema describe --diff', 'partition list --under-replicated', 'broker list --apis', 'note list'}
 FORMATS = 'table', 'json', 'csv'
 
 # Broker 1 alone has the topic "first". Broker 3 leads a partition of "orders", and coordinates no group.

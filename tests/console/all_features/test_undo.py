@@ -51,12 +51,13 @@ def directory(number):
 
 
 def execute(line, operator='ann', status=0):
-    """Each operator has a change journal. {dN} stands for log directory N of broker 1, and {listener} for node 2's."""
+    """Each operator has a login name and a change journal. {dN} stands for log directory N of broker 1, and {listener} for node 2's."""
     line = re.sub(r'\{d(\d)\}', lambda match: directory(int(match[1])), line)
     line = line.replace('{listener}', 'CONTROLLER://' + cluster.broker(2).controller_address)
     state = STATE.name if operator == 'ann' else os.path.join(STATE.name, operator)
+    login = {} if operator == 'ann' else {'SUDO_USER': operator}
     done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '60', *shlex.split(line)], input='secret\n',
-                          capture_output=True, text=True, timeout=180, env=dict(os.environ, XDG_STATE_HOME=state))
+                          capture_output=True, text=True, timeout=180, env=dict(os.environ, XDG_STATE_HOME=state, **login))
     # These listings are polled while brokers stop and coordinators load.
     is_incomplete = done.stdout and 'the output is incomplete' in done.stderr and re.match('(partition|broker|group|transaction) ', line)
     assert done.returncode == (3 if is_incomplete else status), '%s: status %d\n%s%s' % (line, done.returncode, done.stdout, done.stderr)
@@ -440,7 +441,7 @@ class History(unittest.TestCase):
         self.addCleanup(terminal.close)
         terminal.await_data()
         for keys, expected in [([':change list', 'Enter'], r'Alter configs of topic t +done +yes +2 '),
-                               (['Enter'], r'^segment.index.bytes +none +4096'),
+                               (['Down', 'Enter'], r'^segment.index.bytes +none +4096'),
                                (['a', 'continue', 'Enter'], 'cannot be continued'),
                                (['u'], r'segment.jitter.ms +left out: it has changed since, from 5 to 9'),
                                (['y'], r'^Partly undone: 1 restored, 1 left out'),

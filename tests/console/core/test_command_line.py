@@ -65,7 +65,7 @@ class CommandLine(unittest.TestCase):
                                                      '-X', 'enable.auto.offset.store=false', 'backlog'], stdout=subprocess.PIPE))
         self.addCleanup(member.kill)
         self.assertEqual(member.stdout.readline(), b'unread\n')
-        self.assertRegex(self.barnabas('group list'), '(?s)idle +Stable.*the status of 1 group with lag takes 10 s to observe; add --sample 15')
+        self.assertRegex(self.barnabas('group list --standard-apis'), '(?s)idle +Stable.*the status of 1 group with lag takes 10 s to observe; add --sample 15')
 
     def test_create_with_settings_and_units(self):
         self.barnabas('topic create compacted 3 1 cleanup.policy=compact retention.ms=14d --config retention.bytes=10GiB')
