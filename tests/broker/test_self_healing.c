@@ -871,8 +871,9 @@ static void test_does_not_cancel_while_the_leader_is_recovering(void **state UNU
     AWAIT(started_count > 0);
     run(3000);
     struct uuid topic_id = image_topic_by_name(image(), "t")->id;
-    int64_t copied_end =
-        log_end(replica_log(replicas_find(node(1)->broker->replicas, &topic_id, 0)));
+    const struct log *copy = replica_log(replicas_find(node(1)->broker->replicas, &topic_id, 0));
+    AWAIT(log_end(copy) == log_assigned_end(copy)); /* A running write could outlive the kill. */
+    int64_t copied_end = log_end(copy);
     assert_true(copied_end > 0);
     kill_broker(1);
     kill_broker(2);

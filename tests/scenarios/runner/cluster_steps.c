@@ -182,7 +182,9 @@ void step_cluster(struct scenario *scenario, struct step *step)
         start_cluster(scenario, step, scenario->seed * ATTEMPTS_MAX + attempt);
         const struct quorum *quorum = scenario->nodes[0].server->broker->quorum;
         if (quorum_role(quorum) == QUORUM_LEADER && quorum_epoch(quorum) == 1) {
-            sim_run_for(scenario->cluster->sim, 3000);
+            /* The steps then fall between two rounds of pings. Otherwise chance would decide
+             * whether brokers that crash together are fenced together. */
+            sim_run_for(scenario->cluster->sim, 3000 + (CONTROLLER_PING_INTERVAL_MS / 2));
             return;
         }
         nodes_free(scenario->cluster);

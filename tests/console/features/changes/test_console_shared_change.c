@@ -233,7 +233,9 @@ static void test_a_colleagues_status_replaces_only_an_older_one(UNUSED void **st
                  {"forgotten", "", false, "forgotten"}};
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
         struct shared_change change = {
-            .summary = json_pack("{ss sb}", "end", c->stored, "from_file", c->is_from_file)};
+            .summary = json_pack("{ss sb}", "end", c->stored, "from_file", c->is_from_file),
+            .objects = &(struct checked_object){ACL_CLUSTER, "", 1 << ACL_ALTER},
+            .object_count = 1};
         struct change_entry *local = change_entry_new();
         struct change_entry *remote = read_back(&change);
         local->status = c->local;

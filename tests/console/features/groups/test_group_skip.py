@@ -304,14 +304,16 @@ class Security(SkipTest):
         self.stage()
         self.allow('User:ANONYMOUS', 'All', self.topic)
         self.assertIn('is true, the copies, but not the source, can be read by everyone', self.skip(7, '--dry-run'))
-        self.barnabas('topic', 'create', self.dlq)
+        self.barnabas('topic', 'create', self.dlq, '--config', 'message.timestamp.before.max.ms=0')
         for operation in 'Read', 'DescribeConfigs':
             self.allow('User:ANONYMOUS', operation, self.dlq)
         self.allow('User:eve', 'Read', self.dlq)
+        self.assertRegex(self.skip(7, status=1), 'Write.*' + self.dlq)
+        self.allow('User:ANONYMOUS', 'Write', self.dlq)
         self.assertIn('requires --confirm access', self.skip(7, status=1))
         failure = self.barnabas(*self.skip_words(7)[:-1], 'access', status=1) + self.stderr
         self.assertRegex(failure, r'(?s)by the ACLs User:ANONYMOUS, User:eve\n.*but not the source, can be read by User:eve\.')
-        self.assertRegex(failure, 'the offset has not moved: .* acknowledged 0 of 3 copies: TOPIC_AUTHORIZATION_FAILED')
+        self.assertRegex(failure, 'the offset has not moved: .* acknowledged 0 of 3 copies: INVALID_TIMESTAMP')
         self.assertEqual(self.committed(), 5)
 
 
