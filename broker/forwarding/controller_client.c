@@ -361,7 +361,8 @@ static struct client_request build_request(struct pending_call *pending, int64_t
     /* A timeout closes the connection, which would cancel the other requests that are waiting. */
     if (traffic_of(outer) == TRAFFIC_DELETIONS) {
         timeout_ms = MAX(timeout_ms, FINAL_UPLOAD_WAIT_MAX_MS + CALL_MIN_MS);
-    } else if (traffic_of(outer) == TRAFFIC_ELECTIONS || outer->api_key == WIRE_ALTER_SHARED_ENTRY) {
+    } else if (traffic_of(outer) == TRAFFIC_ELECTIONS ||
+               outer->api_key == WIRE_ALTER_SHARED_ENTRY) {
         timeout_ms = MAX(timeout_ms, CALL_MS);
     }
     return client_request_of(WIRE_ENVELOPE, pending->envelope, timeout_ms, on_remote, pending);

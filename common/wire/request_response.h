@@ -29,8 +29,8 @@ struct api_call {
     /* Charges partitions that are created or deleted to the quota of `client`, and returns false if
      * the operation must be rejected. May be NULL. */
     bool (*admit_mutation)(struct request *client, int32_t partitions);
-    /* Authorizes `client` for a resource that only the handler knows, with an enum acl_operation and
-     * an enum acl_resource_type. If `is_required`, a denial is logged. May be NULL. */
+    /* Authorizes `client` for a resource that only the handler knows, with an enum acl_operation
+     * and an enum acl_resource_type. If `is_required`, a denial is logged. May be NULL. */
     enum kafka_error (*authorize)(const struct request *client, int operation, int resource_type,
                                   const struct wire_str *name, bool is_required);
     const char *client_host; /* The address of `client`, or NULL. */

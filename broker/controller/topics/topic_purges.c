@@ -241,7 +241,8 @@ static enum kafka_error plan_purge(const struct image *image, const struct api_c
     return KAFKA_NONE;
 }
 
-/* A topic that has taken the name keeps the entries from after the deletion, if its time is known. */
+/* A topic that has taken the name keeps the entries from after the deletion, if the time of the
+ * deletion is known. */
 static void purge_shared_entries(struct controller *controller, const struct uuid *id,
                                  const char *name, struct record_list *records)
 {

@@ -10,7 +10,7 @@
 
 #include <jansson.h>
 
-#include "common/wire/messages/list_shared_entries.h"
+#include "console/client/admin/shared_entries.h"
 #include "console/core/engine/change_entry.h"
 #include "console/core/snapshot/shared_entries.h"
 

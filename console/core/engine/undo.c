@@ -184,11 +184,19 @@ const char *undo_find_shared_obstacle(const struct change_entry *entry, char out
                : NULL;
 }
 
+/* Returns why this console cannot use the plan that the cluster stores, or NULL. */
+static const char *find_plan_obstacle(const struct change_entry *entry, char out[TEXT_MAX])
+{
+    const char *obstacle = undo_find_shared_obstacle(entry, out);
+    bool is_unread = entry->is_remote && !entry->stored.has_plan;
+    return obstacle == NULL && is_unread ? "its plan has not been read" : obstacle;
+}
+
 enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry, bool undo,
                             struct err_text *text)
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
-    const char *obstacle = undo_find_shared_obstacle(entry, TEXT_BUFFER);
+    const char *obstacle = find_plan_obstacle(entry, TEXT_BUFFER);
     if (undo && (!entry->reversible || ops == NULL || ops->replay.undo == NULL)) {
         err_set(text, "action %s (%.200s) cannot be undone: %s", entry->id, entry->title,
                 undo_irreversible_reason(entry));
@@ -204,9 +212,9 @@ enum err action_spec_replay(struct action_spec *spec, struct change_entry *entry
         err_set(text,
                 "action %s (%.200s) cannot be continued from the change journal; check its result",
                 entry->id, entry->title);
-    } else if (obstacle != NULL || (entry->is_remote && !entry->stored.has_plan)) {
+    } else if (obstacle != NULL) {
         err_set(text, "action %s (%.150s) cannot be %s: %s", entry->id, entry->title,
-                undo ? "undone" : "continued", text_or(obstacle, "its plan has not been read"));
+                undo ? "undone" : "continued", obstacle);
     } else {
         action_spec_init(spec, ops);
         snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);

@@ -175,7 +175,6 @@ static void begin_leaders(struct poll *p)
         request_fenced(p);
     }
     poll_request_from_controller(p);
-    poll_request_shared_entries(p);
     poll_request_security(p);
     poll_select_partitions(p);
     poll_request_log_ends(p, true);

@@ -4,6 +4,8 @@
  * Failure modes: the snapshot keeps its entries while no broker answers. A broker whose metadata is
  * behind must not bring back a deleted mute, so its answer is ignored. Every few polls read all
  * entries regardless, because the version shows neither a new ACL nor restored metadata. */
+#include "console/core/poller/poll_shared_entries.h"
+
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
 #include "console/core/poller/poller_internal.h"
@@ -43,11 +45,12 @@ static bool is_wanted(const struct poll *p)
             (poll_part_in_scope(p, MODEL_GROUPS) || poll_part_in_scope(p, MODEL_QUORUM)));
 }
 
-void poll_request_shared_entries(struct poll *p)
+void poll_shared_entries_request(struct poll *p, enum stage stage)
 {
     int32_t active;
     bool rereads = p->round % REREAD_POLLS == 0 || p->is_refresh;
-    if (!is_wanted(p) || (model_part_is_refused(&p->draft->parts[MODEL_SHARED]) && !rereads) ||
+    if (stage != STAGE_LEADERS || !is_wanted(p) ||
+        (model_part_is_refused(&p->draft->parts[MODEL_SHARED]) && !rereads) ||
         admin_client_uses_controllers(p->client, &active)) {
         return;
     }

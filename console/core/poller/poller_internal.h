@@ -70,7 +70,6 @@ void poll_request_backlogs(struct poll *p);
 void poll_request_from_controller(struct poll *p);
 void poll_detect_quorum_loss(struct poll *p);
 void poll_review_healing(struct poll *p); /* Drops a report that is no longer refreshed. */
-void poll_request_shared_entries(struct poll *p); /* It follows the choice of the forwarder. */
 /* See poll_transactions.c. */
 void poll_request_transactions(struct poll *p, enum stage stage);
 void poll_finish_transactions(struct poll *p);

@@ -57,7 +57,7 @@ static void update(void *state, struct task_host *host)
     struct view *v = ui_view(host->ui);
     struct cluster_changes *cluster = change_journal_cluster(host->ui->journal);
     const char *wanted = change_dialogs_awaited(host->ui);
-    if (v->ops == &view_changes || v->ops == &view_change) {
+    if (v->ops->rows == &object_change || v->ops->object == &object_change) {
         const struct change_list *list = changes_read(v, cluster);
         const char *shown = v->scope.name;
         bool is_remote = shown != nullptr && (list->count == 0 || list->changes->entry->is_remote);

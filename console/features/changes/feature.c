@@ -34,7 +34,7 @@ static const struct command commands[] = {
 static const char *require_undo(const struct object *o)
 {
     const struct model *m = o->view->model;
-    bool is_listed = o->view->ops == &view_changes;
+    bool is_listed = o->view->ops->rows == &object_change;
     const struct shared_entry *stored =
         !is_listed && o->row != nullptr && m != nullptr ? shared_entry_find(m, o->name) : nullptr;
     struct change other = {.entry = stored != nullptr ? shared_change_read_summary(stored, nullptr)

@@ -1,4 +1,5 @@
 /* What operators tell each other about an object: that its problems do not matter, or a note. */
+#include "console/core/poller/poll_shared_entries.h"
 #include "console/core/app/reference/json_reference.h"
 #include "console/core/feature.h"
 #include "console/core/snapshot/shared_entries.h"
@@ -128,6 +129,7 @@ static const struct json_section json_sections[] = {
 };
 
 const struct feature feature_notes = {
+    .polling = &(const struct feature_polling){.request = poll_shared_entries_request},
     .nouns = NOUNS({"note", "notes for colleagues", .position = 75}),
     .commands = commands,
     .aliases = ALIASES({"notes", "note list", .position = 900}),

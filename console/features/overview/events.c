@@ -245,7 +245,7 @@ static bool open_incident(UNUSED const struct view *v, const struct row *row,
 {
     const struct model_event *e = row->item;
     bool is_handover = e->object == handover_object;
-    *to = VIEW_TARGET(is_handover ? &view_handover : &view_incident, .events.id = e->id);
+    *to = VIEW_TARGET(is_handover ? view_named("handover") : &view_incident, .events.id = e->id);
     return is_handover || e->id != 0;
 }
 

@@ -311,6 +311,14 @@ static bool may_hide_crash_loop(const struct options *o, const struct model *m)
     return false;
 }
 
+/* Returns true if a recheck cannot show the verdict to be an effect of an election, which a fault
+ * of the consumers is not. `g` is the group that is checked, or NULL. */
+static bool is_certain(const struct model *m, enum model_health health, const struct model_group *g)
+{
+    return health == MODEL_HEALTH_OK || (health == MODEL_HEALTH_WARNING && g != NULL &&
+                                         !g->in_outage && sampling_is_backfilled(m, g));
+}
+
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)
 {
     const struct check_options *given = o->own;
@@ -338,10 +346,7 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
                                 !given->counts_applications
                             ? 0
                             : MAX(broker_ms, once_sampling_ms(o, m, given->group, needs_verdicts));
-    /* A fault of the consumers is no effect of an election. */
-    bool is_certain = health == MODEL_HEALTH_OK || (health == MODEL_HEALTH_WARNING && g != NULL &&
-                                                    !g->in_outage && sampling_is_backfilled(m, g));
-    return is_certain ? sample_ms : MAX(sample_ms, RECHECK_MS);
+    return is_certain(m, health, g) ? sample_ms : MAX(sample_ms, RECHECK_MS);
 }
 
 static void print_causes(const struct model *m, const struct target *t)
@@ -356,7 +361,8 @@ static void print_causes(const struct model *m, const struct target *t)
         print_advice(c->remedy, t, stdout);
         const struct shared_entry *note = problem_notes_find(m, c);
         if (note != NULL) {
-            printf("%-8s  %s\n", "", TEXT_SAFE(shared_entry_text(note, model_now_ms(m), TEXT_BUFFER)));
+            printf("%-8s  %s\n", "",
+                   TEXT_SAFE(shared_entry_text(note, model_now_ms(m), TEXT_BUFFER)));
         }
     }
 }

@@ -130,8 +130,8 @@ static int draw_keys(const struct overview_line *l, struct screen *s, int row, i
 
 /* Draws a problem's text, remedy and keys, and returns the number of rows. Only counts them if `s`
  * is NULL. */
-static int draw_in_full(const struct model *m, const struct overview_line *l, struct screen *s, struct area area,
-                        bool selected)
+static int draw_in_full(const struct model *m, const struct overview_line *l, struct screen *s,
+                        struct area area, bool selected)
 {
     char text[TEXT_MAX];
     struct area last = text_area(area, &l->cause);
@@ -156,7 +156,8 @@ static int draw_in_full(const struct model *m, const struct overview_line *l, st
     if (l->note != NULL && rows < area.rows) {
         last = (struct area){area.row + rows, last.column, MIN(area.rows - rows, MAX_NOTE_ROWS),
                              remedy_area.columns};
-        rows += panel_draw_text(s, last, STYLE_NORMAL, shared_entry_text(l->note, model_now_ms(m), text));
+        rows += panel_draw_text(s, last, STYLE_NORMAL,
+                                shared_entry_text(l->note, model_now_ms(m), text));
     }
     return MIN(rows, area.rows);
 }
@@ -254,7 +255,8 @@ static void draw_entry(const struct view *v, const struct entry *e, const struct
 
 static void list_entries(const struct table *t, int columns, struct entries *out)
 {
-    struct area unlimited = {.rows = MAX_TEXT_ROWS + MAX_REMEDY_ROWS + MAX_NOTE_ROWS, .columns = columns};
+    struct area unlimited = {.rows = MAX_TEXT_ROWS + MAX_REMEDY_ROWS + MAX_NOTE_ROWS,
+                             .columns = columns};
     out->count = 0;
     out->selected = -1;
     for (int notices = 0; notices < 2; notices++) {

@@ -14,8 +14,8 @@
  * - lagging: an array of {broker, records, out_of_sync, back_after_ms, growing}. The broker's
  *   followers lag by `records`. With `out_of_sync` they leave the ISR, until `back_after_ms` if
  *   set. With `growing` they stop replicating.
- * - shared_entries: true to store the changes, mutes and notes of consoles, as Barnabas does. A lease
- *   lapses after `lease_ms`.
+ * - shared_entries: true to store the changes, mutes and notes of consoles, as Barnabas does. A
+ *   lease lapses after `lease_ms`.
  * - faults: an array of {api, broker, delay_ms, error, mute, cut, garbage, absent}. `api` (a name)
  *   and `broker` select requests and default to all. `error` returns that Kafka error code, `mute`
  *   drops the response, `cut` closes the connection, `garbage` corrupts the response, and `absent`

@@ -115,10 +115,19 @@ static int64_t group_sample_ms(const struct options *o, const struct model_group
     return o->sample_ms * (o->has_default_sample && is_slow ? 2 : 1);
 }
 
+enum { GROWTH_SAMPLE_MS = 2000 };
+
+/* Some partitions without a member are a problem only if their lag grows. */
+static bool awaits_growth(const struct model_group *g, bool is_backfilled)
+{
+    return g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING &&
+           (!is_backfilled ||
+            (g->member_count > 0 && group_progress_observed_ms(g) < GROWTH_SAMPLE_MS));
+}
+
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group,
                          bool needs_verdicts)
 {
-    enum { GROWTH_SAMPLE_MS = 2000 };
     int64_t needed_ms = 0;
     if (m->quorum.unanswered_ms != 0) {
         return once_quorum_wait_ms(o, m);
@@ -141,11 +150,8 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
         if (awaits_group(m, g, rates, needs_verdicts || !o->has_default_sample, is_backfilled)) {
             needed_ms = MAX(needed_ms, group_sample_ms(o, g, rates));
         }
-        /* Some partitions without a member are a problem only if their lag grows. */
         if (group == NULL && (view == NULL || view->object == &object_cluster) &&
-            g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING &&
-            (!is_backfilled ||
-             (g->member_count > 0 && group_progress_observed_ms(g) < GROWTH_SAMPLE_MS))) {
+            awaits_growth(g, is_backfilled)) {
             needed_ms = MAX(needed_ms, MIN(o->sample_ms, GROWTH_SAMPLE_MS));
         }
     }
