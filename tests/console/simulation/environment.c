@@ -209,6 +209,10 @@ int simulated_uv_run(uv_loop_t *loop, uv_run_mode mode)
     if (!has_timer(loop)) {
         return real_uv_run(loop, mode); /* This completes the closing of the handles. */
     }
+    if (mode == UV_RUN_ONCE) {
+        run_next_event();
+        return 1;
+    }
     for (stopped_loop = NULL; stopped_loop != loop;) {
         run_next_event();
     }
