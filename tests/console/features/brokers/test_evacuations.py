@@ -21,10 +21,11 @@ class Operators:
         self.count = 0
 
     def run(self, line, status=0, machine=None):
+        """Each machine has an operator of its own."""
         self.count += 1
         state = self.folder / (machine or 'machine-%d' % self.count)
         done = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '30', *line.split()], text=True, capture_output=True,
-                              env={**os.environ, 'XDG_STATE_HOME': str(state)}, timeout=120)
+                              env={**os.environ, 'XDG_STATE_HOME': str(state), 'SUDO_USER': state.name}, timeout=120)
         assert done.returncode == status, done.stdout + done.stderr
         return done.stdout + done.stderr
 

@@ -185,6 +185,9 @@ def test_a_new_console_names_a_silence_a_move_and_a_surge():
         terminal = cluster.terminal(columns=80, rows=24)
         terminal.expect('applications: 1 writing unread, 1 gone quiet, 1 surging', 180)
         screen = terminal.screen()
+        taller = cluster.terminal(columns=80, rows=40)  # The four topics' rows do not fit below three problems.
+        taller.expect(r'web .* clicks .*writer left')
+        taller.expect(r'payment-gw .* payments .*quiet \d+m')
     assert summary.endswith('applications: 1 writing unread, 1 gone quiet, 1 surging')
     assert status == 0
     assert {name: (c['key'], c['client_id']) for name, c in causes.items()} == {
@@ -197,7 +200,5 @@ def test_a_new_console_names_a_silence_a_move_and_a_surge():
         r'web moved to clicks_v2 at \d[\d -]+:\d\d',
         r'payments has gone quiet: payment-gw last wrote at \d',
         r'orders gets \d+x its usual rate: from crawler since \d',
-        r'web .* clicks .*writer left',
-        r'payment-gw .* payments .*quiet \d+m',
     ):
         assert re.search(line, screen), screen
