@@ -196,21 +196,13 @@ static bool knows_all_readers(const struct model *m)
            !model_may_hide_names(&m->security) && clients_of(m)->brokers > 0;
 }
 
-/* The first write is a resumption too, if the brokers had long been recording. */
-static int64_t find_resumed_ms(const struct topic_past *past)
-{
-    bool has_paused = past->steady_since_ms > past->first_write_ms + USUAL_MINUTE_MS ||
-                      past->steady_since_ms > past->observed_since_ms + USUAL_HOUR_MS;
-    return has_paused ? past->steady_since_ms : 0;
-}
-
 static bool judge_move(struct model *draft, const struct endpoint *from, const struct endpoint *to)
 {
     const struct move_evidence evidence = {.now_ms = from->past->read_ms,
                                            .from = find_span(from->past, from->writer),
                                            .to = find_span(to->past, to->writer),
-                                           .is_quiet = change_of(from->topic) == TRAFFIC_QUIET,
-                                           .resumed_ms = find_resumed_ms(from->past)};
+                                           .change = change_of(from->topic),
+                                           .steady_since_ms = from->past->steady_since_ms};
     if (!usual_is_move(&evidence) || has_reading_client(draft, to->topic)) {
         return false;
     }

@@ -100,8 +100,9 @@ static struct write_window read_window(const struct model *m, const struct model
     return w;
 }
 
-/* Returns the second longest pause that is far too long for the rate of its hour. */
-static int64_t find_restart_ms(const struct model *m, const struct model_topic *t)
+/* Returns the second longest pause below a limit that is far too long for the rate of its hour. */
+static int64_t find_recurring_pause_ms(const struct model *m, const struct model_topic *t,
+                                       int64_t limit_ms)
 {
     enum { MEAN_GAPS = 30 };
     const struct past_series *records = past_topic_series(m, t, ACTIVITY_RECORDS_WEEK);
@@ -111,7 +112,7 @@ static int64_t find_restart_ms(const struct model *m, const struct model_topic *
     for (int i = 0; i < pauses->count; i++) {
         int64_t pause_ms = past_point(pauses, i).amount;
         int64_t written = past_value_at(records, start_of(pauses, i)).amount;
-        if (pause_ms < USUAL_STEADY_PAUSE_MS && written > 0 &&
+        if (pause_ms < limit_ms && written > 0 &&
             pause_ms > MEAN_GAPS * pauses->interval_ms / written) {
             second_ms = MAX(second_ms, MIN(longest_ms, pause_ms));
             longest_ms = MAX(longest_ms, pause_ms);
@@ -132,8 +133,31 @@ struct silence_evidence stored_past_read_silence(const struct model *m, const st
         int64_t at_ms = last_write_ms - (day * USUAL_DAY_MS);
         e.windows[day] = read_window(m, t, at_ms - USUAL_BEFORE_MS, at_ms + USUAL_AFTER_MS);
     }
-    e.restart_ms = find_restart_ms(m, t);
+    e.restart_ms = find_recurring_pause_ms(m, t, USUAL_STEADY_PAUSE_MS);
+    e.long_pause_ms = find_recurring_pause_ms(m, t, USUAL_HOUR_MS);
     return e;
+}
+
+DEFINE_ORDER(by_descending_value, int64_t, COMPARE(*b, *a));
+
+/* Three minutes at seven times the rate add only 30 % to an hour, but nearly triple an interval of
+ * ten minutes. One incident can make up to three such intervals stand out. */
+int64_t stored_past_find_short_burst(const struct model *m, const struct model_topic *t,
+                                     int64_t since_ms)
+{
+    enum { APART = 2, INCIDENT_INTERVALS = 3 };
+    const struct past_series *day = past_topic_series(m, t, ACTIVITY_RECORDS_DAY);
+    int64_t excesses[ACTIVITY_POINTS_MAX];
+    int count = 0;
+    for (int i = APART; i + APART < day->count && start_of(day, i + APART + 1) <= since_ms; i++) {
+        struct past_value earlier = past_point(day, i - APART);
+        struct past_value later = past_point(day, i + APART);
+        if (earlier.is_complete && later.is_complete) {
+            excesses[count++] = past_point(day, i).amount - MAX(earlier.amount, later.amount);
+        }
+    }
+    ARRAY_SORT(excesses, count, by_descending_value);
+    return count > INCIDENT_INTERVALS ? MAX(excesses[INCIDENT_INTERVALS], 0) : 0;
 }
 
 static int64_t amount_if_complete(struct past_value value)
@@ -161,6 +185,7 @@ void stored_past_read_rate(const struct model *m, const struct model_topic *t, i
                                                       : MODEL_UNKNOWN,
                                   .start_ms = week->start_ms,
                                   .interval_ms = week->interval_ms};
+    out->short_burst_records = stored_past_find_short_burst(m, t, since_ms);
     /* The hours before a topic's first write say nothing about its rate. */
     int64_t first_ms = past != nullptr ? past->first_write_ms : INT64_MAX;
     for (int i = 0; i < MIN(week->count, USUAL_MAX_INTERVALS) && start_of(week, i + 1) <= since_ms;

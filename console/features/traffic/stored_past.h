@@ -13,9 +13,12 @@ bool stored_past_is_unusual_pause(const struct model *m, const struct model_topi
  * unknown or too low for a surge. Without the details, it begins at most 16 minutes ago. */
 struct surge stored_past_find_surge(const struct model *m, const struct model_topic *t);
 
-/* Returns true if the snapshot has the details, which the next two need. */
+/* Returns true if the snapshot has the details, which the next three need. */
 bool stored_past_has_details(const struct model *m, const struct model_topic *t);
 struct silence_evidence stored_past_read_silence(const struct model *m, const struct model_topic *t,
                                                  int64_t last_write_ms);
+/* Returns rate_evidence.short_burst_records for a surge that began at `since_ms`. */
+int64_t stored_past_find_short_burst(const struct model *m, const struct model_topic *t,
+                                     int64_t since_ms);
 void stored_past_read_rate(const struct model *m, const struct model_topic *t, int64_t since_ms,
                            struct rate_evidence *out);

@@ -166,10 +166,24 @@ struct suspect {
     struct model_topic *topic;
     struct silence silence;
     struct surge surge;
+    int sign_count;
 };
 
-/* The latest silence or change of a rate comes first, and then the busiest topic. */
-DEFINE_ORDER(by_urgency, struct suspect,
+/* A poll has time for only some suspects. Every busy topic is one until the brokers have stored a
+ * week, and so is every topic that has ended its working day. They must not displace a fault. */
+static int count_signs_of_fault(const struct model *m, const struct suspect *s, bool has_group)
+{
+    const struct topic_past *past = find_past(m, s->topic);
+    bool differs_from_last_week = past != nullptr && past->week_ago_records > 0;
+    if (s->silence.last_write_ms != 0) {
+        return has_group ? 1 + differs_from_last_week : 0;
+    }
+    const struct past_series *recent = past_topic_series(m, s->topic, ACTIVITY_RECORDS_RECENT);
+    return differs_from_last_week ? 2 : s->surge.since_ms >= recent->start_ms + USUAL_MINUTE_MS;
+}
+
+/* Among equals, the latest silence or change of a rate comes first, and then the busiest topic. */
+DEFINE_ORDER(by_urgency, struct suspect, COMPARE(b->sign_count, a->sign_count),
              COMPARE(MAX(b->silence.last_write_ms, b->surge.since_ms),
                      MAX(a->silence.last_write_ms, a->surge.since_ms)),
              COMPARE(b->surge.rate_milli, a->surge.rate_milli), COMPARE(a->topic, b->topic));
@@ -202,6 +216,10 @@ static struct suspect *find_suspects(const struct model *m, size_t *count)
                        : needs_rate(m, t, &s.surge))) {
             *MEM_PUSH(all, *count, capacity) = s;
         }
+    }
+    AUTO_FREE struct topic_audience *audiences = *count > 1 ? suspects_find_audiences(m) : nullptr;
+    FOR_EACH_MUTABLE(s, all, audiences != nullptr ? *count : 0) {
+        s->sign_count = count_signs_of_fault(m, s, audiences[s->topic - m->topics].has_group);
     }
     ARRAY_SORT(all, *count, by_urgency);
     return all;
@@ -325,6 +343,7 @@ static void finish_lookup(struct model *draft, const struct model_topic *t)
     } else if (is_done) {
         struct rate_evidence evidence;
         time_index_read_rate(lookup, &evidence);
+        evidence.short_burst_records = stored_past_find_short_burst(draft, t, lookup->event_ms);
         memory->rate = usual_learn_rate(&evidence);
     } else {
         memory->rate_ms = MAX(model_now_ms(draft) - USUAL_HOUR_MS + LEARNED_FOR_MS, 1);

@@ -84,7 +84,9 @@ struct usual_silence usual_learn_silence(const struct silence_evidence *evidence
     if (has_week || !may_begin_weekend(evidence->last_write_ms)) {
         int64_t chance_ms = INT64_C(1'000'000) * MEAN_GAPS / lowest_milli;
         int64_t restart_ms = MAX(evidence->restart_ms * 3 / 2, RESTART_MS);
-        usual.quiet_ms = MAX(MAX(usual.paused_ms, chance_ms), restart_ms);
+        /* A producer that pauses for minutes at random has its longest pauses only rarely. */
+        int64_t random_ms = pause_ms >= USUAL_MINUTE_MS ? 2 * evidence->long_pause_ms : 0;
+        usual.quiet_ms = MAX(MAX(usual.paused_ms, chance_ms), MAX(restart_ms, random_ms));
     }
     return usual;
 }
@@ -113,15 +115,31 @@ static int64_t index_at(const struct rate_evidence *e, int64_t at_ms)
     return at_ms < e->start_ms ? -1 : (at_ms - e->start_ms) / e->interval_ms;
 }
 
+constexpr int64_t NEAR_MS = 40 * USUAL_MINUTE_MS;
+
 /* Returns the records of the busiest interval near a time, or MODEL_UNKNOWN if one is unknown. */
 static int64_t find_busiest_near(const struct rate_evidence *e, int64_t at_ms)
 {
-    constexpr int64_t NEAR_MS = 40 * USUAL_MINUTE_MS;
     int64_t busiest = 0;
     for (int64_t i = index_at(e, at_ms - NEAR_MS); i <= index_at(e, at_ms + NEAR_MS); i++) {
         if (!model_known(records_at(e, i))) {
             return MODEL_UNKNOWN;
         }
+        busiest = MAX(busiest, records_at(e, i));
+    }
+    return busiest;
+}
+
+/* If an office opened at 08:20 last week and at 07:35 today, the interval near this time last week
+ * is nearly empty. So it is for a job that runs an hour longer than it did then. Returns the
+ * records of the busiest known interval around both ends of the surge, a week earlier. */
+static int64_t find_busiest_if_shifted(const struct rate_evidence *e)
+{
+    constexpr int64_t OVERRUN_MS = 3 * USUAL_HOUR_MS;
+    int64_t from_ms = MAX(e->since_ms, e->now_ms - OVERRUN_MS) - USUAL_WEEK_MS;
+    int64_t last = index_at(e, e->now_ms - USUAL_WEEK_MS + NEAR_MS) + 1;
+    int64_t busiest = 0;
+    for (int64_t i = index_at(e, from_ms); i <= last; i++) {
         busiest = MAX(busiest, records_at(e, i));
     }
     return busiest;
@@ -226,11 +244,12 @@ struct usual_rate usual_learn_rate(const struct rate_evidence *evidence)
     int64_t busy_day = days[LAST_WEEK - 2];
     int64_t mean = find_mean(e, 0, e->record_count);
     int64_t usual = last_week > busy_day / 10 ? last_week : MAX(busy_day, mean);
-    int64_t limit = MAX(USUAL_SURGE_RATIO * usual, 2 * busy_day);
+    int64_t limit = MAX(USUAL_SURGE_RATIO * usual, 2 * MAX(busy_day, find_busiest_if_shifted(e)));
+    int64_t burst = MAX(find_usual_burst(e), find_frequent_burst(e, usual));
     return (struct usual_rate){
         .rate_milli = MAX(usual_rate_milli_of(usual, e->interval_ms), 1),
         .surge_milli = MAX(usual_rate_milli_of(limit, e->interval_ms), USUAL_MIN_SURGE_MILLI),
-        .burst_records = 3 * MAX(find_usual_burst(e), find_frequent_burst(e, usual))};
+        .burst_records = 3 * MAX(burst, e->short_burst_records)};
 }
 
 bool usual_is_surge(const struct usual_rate *usual, const struct surge *surge, bool is_reported,
@@ -250,14 +269,13 @@ static int64_t span_rate_milli(const struct write_span *span)
     return MAX(usual_rate_milli_of(span->records, span->last_ms - span->first_ms), 1);
 }
 
-/* Without a quiet topic, the writer's own past must show that it does not just pause, as a nightly
- * job does before it writes its report. A writer that fills a second topic beside the first has
- * begun both together. */
+/* A nightly job also stops writing to one topic, and then writes its report to another. So the
+ * first topic's silence must be unusual, or the brokers must have seen a whole day of the writer's
+ * records. A writer that fills a second topic beside the first has begun both together. */
 bool usual_is_move(const struct move_evidence *evidence)
 {
     constexpr int64_t MAX_OVERLAP_MS = 30 * USUAL_MINUTE_MS; /* A rolling deployment. */
     constexpr int64_t MAX_DELAY_MS = 5 * USUAL_MINUTE_MS;
-    constexpr int64_t MIN_STAY_MS = 5 * USUAL_MINUTE_MS;
     constexpr int64_t TOGETHER_MS = 5000;
     constexpr int64_t RATE_RATIO = 10;
     const struct write_span *from = &evidence->from;
@@ -271,9 +289,11 @@ bool usual_is_move(const struct move_evidence *evidence)
     }
     int64_t from_milli = span_rate_milli(from);
     int64_t to_milli = span_rate_milli(to);
-    return evidence->is_quiet ||
-           (from->last_ms - from->first_ms >= MIN_STAY_MS &&
-            from->last_ms - evidence->resumed_ms >= USUAL_DAY_MS &&
+    bool was_steady =
+        evidence->change == TRAFFIC_PAUSED ||
+        from->last_ms - MAX(from->first_ms, evidence->steady_since_ms) >= USUAL_DAY_MS;
+    return evidence->change == TRAFFIC_QUIET ||
+           (was_steady &&
             silent_ms >= MAX(RESTART_MS, INT64_C(1'000'000) * MEAN_GAPS / from_milli) &&
             to_milli / RATE_RATIO <= from_milli && from_milli / RATE_RATIO <= to_milli);
 }

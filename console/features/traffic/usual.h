@@ -38,6 +38,7 @@ struct silence_evidence {
     struct write_window windows[USUAL_WINDOWS];
     /* A pause that has interrupted the writes repeatedly in the week, as deployments do, or 0. */
     int64_t restart_ms;
+    int64_t long_pause_ms; /* Likewise, but of up to an hour instead of USUAL_STEADY_PAUSE_MS. */
 };
 
 /* A zeroed struct makes every silence usual. */
@@ -71,6 +72,7 @@ struct rate_evidence {
     /* The lower of the rates in the ten minutes before that, and in those around USUAL_EARLIER_MS
      * before it, or MODEL_UNKNOWN. The first is misleading if a burst was interrupted. */
     int64_t before_milli;
+    int64_t short_burst_records; /* Of a burst that has recurred in the last day, or 0. */
     /* The intervals that ended before then, oldest first. Each may be MODEL_UNKNOWN. */
     int64_t start_ms;
     int64_t interval_ms;
@@ -101,11 +103,11 @@ struct write_span {
 
 struct move_evidence {
     int64_t now_ms;
-    struct write_span from; /* A topic with live readers. */
-    struct write_span to;   /* A topic that nobody reads. */
-    bool is_quiet;          /* The first topic is TRAFFIC_QUIET. */
-    /* When its writes last resumed after a pause of USUAL_STEADY_PAUSE_MS, or 0 if never. */
-    int64_t resumed_ms;
+    struct write_span from;     /* A topic with live readers. */
+    struct write_span to;       /* A topic that nobody reads. */
+    enum traffic_change change; /* Of the first topic. */
+    /* Since when the brokers have seen it written without a pause of USUAL_STEADY_PAUSE_MS. */
+    int64_t steady_since_ms;
 };
 
 bool usual_is_move(const struct move_evidence *evidence);

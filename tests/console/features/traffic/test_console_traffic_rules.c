@@ -5,9 +5,13 @@
 #include <stddef.h>
 #include <cmocka.h>
 
+#include "console/core/model/change_events.h"
 #include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/timeline.h"
 #include "console/core/text/causes.h"
+#include "console/features/traffic/suspects.h"
 #include "tests/console/features/traffic/traffic_simulation.h"
+#include "tests/console/fixtures/past_fixture.h"
 #include "tests/support/test_main.h"
 
 constexpr int64_t MINUTE = USUAL_MINUTE_MS;
@@ -43,6 +47,7 @@ static const struct {
     enum traffic_change expected;
     int64_t last_write_ms;
     int64_t restart_ms;
+    int64_t long_pause_ms;
 } silences[] = {
     {.name = "a short pause", "ssssssss", 20'000, TRAFFIC_USUAL},
     {.name = "a deployment", "ssssssss", 100'000, TRAFFIC_PAUSED},
@@ -59,6 +64,8 @@ static const struct {
     {.name = "a holiday", "osssssss", HOUR, TRAFFIC_USUAL},
     {.name = "between bursts", "bbbbbbbb", 14 * MINUTE, TRAFFIC_USUAL},
     {.name = "three missing bursts", "bbbbbbbb", 15 * MINUTE, TRAFFIC_QUIET},
+    {.name = "random bursts", "bbbbbbbb", 30 * MINUTE, TRAFFIC_PAUSED, .long_pause_ms = 18 * MINUTE},
+    {.name = "nightly pauses", "ssssssss", 2 * MINUTE, TRAFFIC_QUIET, .long_pause_ms = 18 * MINUTE},
     {.name = "chance", "llllllll", 6 * MINUTE, TRAFFIC_PAUSED},
     {.name = "more than chance", "llllllll", 7 * MINUTE, TRAFFIC_QUIET},
     {.name = "no earlier day", "s???????", HOUR, TRAFFIC_USUAL},
@@ -73,7 +80,7 @@ static void test_silences(UNUSED void **state)
 {
     FOR_EACH(row, silences, ARRAY_LENGTH(silences)) {
         int64_t last_ms = row->last_write_ms != 0 ? row->last_write_ms : TUESDAY_MS;
-        struct silence_evidence evidence = {last_ms, .restart_ms = row->restart_ms};
+        struct silence_evidence evidence = {last_ms, .restart_ms = row->restart_ms, .long_pause_ms = row->long_pause_ms};
         for (int i = 0; i < USUAL_WINDOWS; i++) {
             evidence.windows[i] = window_of(row->windows[i]);
         }
@@ -107,6 +114,9 @@ static const struct {
     {.name = "six days of history", 50, 3, false, {{145, 48, MODEL_UNKNOWN}}},
     {.name = "a gap on another day", 50, 3, true, {{40, 12, MODEL_UNKNOWN}}},
     {.name = "a Monday morning", 50, 60, false, {{72, 100, 40}}},
+    {.name = "an early start", 50, 3, false, {{72, 96, 40}}},
+    {.name = "a job that runs longer", 50, 240, false, {{167, 2, 40}}},
+    {.name = "a job that does not end", 50, 600, true, {{167, 2, 40}}},
     {.name = "a holiday last week", 50, 60, false, {{1, 130, 40}}},
     {.name = "a weekly job", 50, 30, false, {{170, 1, 30}}},
     {.name = "one incident in the week", 50, 3, true, {{60, 1, 30}}},
@@ -146,34 +156,24 @@ static const struct {
     bool expected;
     int64_t from[2];
     int64_t to[2];
-    int64_t resumed;
-    bool is_quiet;
+    enum traffic_change change;
+    int64_t steady_since;
     int64_t to_records;
 } moves[] = {
-    {.name = "a misspelled topic", true, .from = {9000, 180}, .to = {170, 0}},
-    {.name = "a rolling deployment", true, .from = {9000, 180}, .to = {800, 0}},
-    {.name = "too early to tell", false, .from = {9000, 90}, .to = {80, 0}},
-    {.name = "a short job", false, .from = {400, 180}, .to = {170, 0}},
-    {.name = "just after an upgrade", true, .from = {200, 180}, .to = {170, 0}, .is_quiet = true},
-    {.name = "a nightly job's report",
-     false,
-     .from = {200'000, 180},
-     .to = {170, 0},
-     .resumed = 5000},
-    {.name = "an archive beside the topic",
-     false,
-     .from = {900, 180},
-     .to = {900, 0},
-     .is_quiet = true},
-    {.name = "one last message", false, .from = {9000, 180}, .to = {170, 169}, .is_quiet = true},
-    {.name = "a heartbeat", false, .from = {9000, 180}, .to = {170, 0}, .to_records = 3},
-    {.name = "an hour later", false, .from = {9000, 4000}, .to = {170, 0}, .is_quiet = true},
-    {.name = "the writer has stopped",
-     false,
-     .from = {9000, 4000},
-     .to = {3990, 700},
-     .is_quiet = true},
-    {.name = "a day later", false, .from = {200'000, 90'000}, .to = {89'990, 0}},
+    {.name = "a misspelled topic", true, {90'000, 180}, {170, 0}},
+    {.name = "a rolling deployment", true, {90'000, 180}, {800, 0}},
+    {.name = "too early to tell", false, {90'000, 90}, {80, 0}, TRAFFIC_PAUSED},
+    {.name = "just after an upgrade", true, {200, 180}, {170, 0}, TRAFFIC_QUIET},
+    {.name = "on the first Friday", true, {9000, 180}, {170, 0}, TRAFFIC_PAUSED},
+    {.name = "a nightly job's report", false, {200'000, 180}, {170, 0}, .steady_since = 5000},
+    {.name = "its first recorded run", false, {9000, 180}, {170, 0}, .steady_since = 9000},
+    {.name = "a job beside a steady writer", false, {9000, 180}, {170, 0}},
+    {.name = "an archive beside the topic", false, {900, 180}, {900, 0}, TRAFFIC_QUIET},
+    {.name = "one last message", false, {9000, 180}, {170, 169}, TRAFFIC_QUIET},
+    {.name = "a heartbeat", false, {90'000, 180}, {170, 0}, .to_records = 3},
+    {.name = "an hour later", false, {9000, 4000}, {170, 0}, TRAFFIC_QUIET},
+    {.name = "the writer has stopped", false, {9000, 4000}, {3990, 700}, TRAFFIC_QUIET},
+    {.name = "a day later", false, {200'000, 90'000}, {89'990, 0}},
 };
 
 static struct write_span span_of(const int64_t ago[2], int64_t records)
@@ -186,12 +186,50 @@ static void test_moves(UNUSED void **state)
 {
     FOR_EACH(row, moves, ARRAY_LENGTH(moves)) {
         const struct move_evidence evidence = {
-            TUESDAY_MS, span_of(row->from, 0), span_of(row->to, row->to_records), row->is_quiet,
-            row->resumed != 0 ? TUESDAY_MS - (row->resumed * 1000) : 0};
+            TUESDAY_MS, span_of(row->from, 0), span_of(row->to, row->to_records), row->change,
+            TUESDAY_MS - (row->steady_since != 0 ? row->steady_since * 1000 : USUAL_WEEK_MS)};
         if (usual_is_move(&evidence) != row->expected) {
             fail_msg("%s", row->name);
         }
     }
+}
+
+static void test_a_job_that_ran_when_recording_began_has_not_moved(UNUSED void **state)
+{
+    for (int days = 0; days <= 2; days++) {
+        struct sim sim = sim_new(2, PATTERN_NIGHTLY_JOB);
+        sim_run(&sim, days * USUAL_DAY_MS);
+        while (sim_rate_at(&sim, sim.now_ms - MINUTE) > 0 || sim_rate_at(&sim, sim.now_ms) == 0) {
+            sim_run(&sim, MINUTE);
+        }
+        sim_start_recording(&sim);
+        while (sim_rate_at(&sim, sim.now_ms - (5 * MINUTE)) > 0 ||
+               sim_rate_at(&sim, sim.now_ms) > 0) {
+            sim_run(&sim, MINUTE);
+        }
+        const struct model *m = sim_poll(&sim, nullptr, sim.now_ms);
+        assert_true(sim.logs[SIM_UNREAD].count > 0);
+        assert_string_equal(sim_format_causes(m, TEXT_BUFFER), "");
+        model_unref(m);
+        sim_free(&sim);
+    }
+}
+
+/* In the first week, only its past can show that a busy topic has no surge. */
+static void test_an_old_silence_is_examined_before_a_steady_rate(UNUSED void **state)
+{
+    struct sim sim = sim_new(1, PATTERN_FLAT);
+    sim_start_recording(&sim);
+    sim_run(&sim, 3 * HOUR);
+    sim.topic = SIM_UNREAD;
+    sim_run(&sim, HOUR);
+    struct model *draft = sim_begin_poll(&sim, nullptr, sim.now_ms);
+    past_fixture_read(draft, sim.stores, SIM_BROKERS, sim.now_ms, (const char *[]){nullptr});
+    struct model_topic *suspects[SIM_TOPICS];
+    assert_int_equal(suspects_list(draft, suspects, SIM_TOPICS), SIM_TOPICS);
+    assert_ptr_equal(suspects[0], &draft->topics[SIM_READ]);
+    model_unref(sim_finish_poll(&sim, draft));
+    sim_free(&sim);
 }
 
 /* What ends a report. These tests share a week, and each leaves the producer as it found it. */
@@ -271,12 +309,28 @@ static void test_a_move_ends_with_a_reader_and_becomes_a_silence(UNUSED void **s
     model_unref(expect_after(m, 200, ""));
 }
 
+/* Releases `before`, and returns the snapshot that follows it after some minutes. */
+static const struct model *expect_event(const struct model *before, int minutes, const char *what)
+{
+    sim_run(&week, minutes * MINUTE);
+    const struct model *after = sim_poll(&week, model_ref(before), week.now_ms);
+    struct model *draft = model_copy(after);
+    events_compare(before, draft);
+    const struct model_event *e = timeline_next(draft, &(struct timeline_cursor){});
+    assert_string_equal(e != nullptr ? TEXT_FORMAT("%s %s", e->object, e->what) : "", what);
+    model_unref(draft);
+    model_unref(before);
+    return after;
+}
+
 static void test_a_silence_needs_a_reader_and_a_writable_topic(UNUSED void **state)
 {
     week.factor = 0;
     const struct model *m = expect_after(nullptr, 1, "");
     assert_int_equal(traffic_of(&m->topics[SIM_READ])->change, TRAFFIC_PAUSED);
-    model_unref(expect_after(m, 2, "applications: 1 gone quiet"));
+    m = expect_event(m, 2, "topic payments has gone quiet");
+    m = expect_event(m, 0, "");
+    model_unref(expect_after(m, 0, "applications: 1 gone quiet"));
     struct model *draft = begin_poll(nullptr);
     draft->groups->member_count = 0;
     draft->groups->offsets->member = -1;
@@ -295,7 +349,8 @@ static void test_a_silence_needs_a_reader_and_a_writable_topic(UNUSED void **sta
     m = expect_after(m, 1, "");
     week.down_until_ms = 0;
     m = expect_after(m, 20 * 60, "applications: 1 gone quiet");
-    model_unref(expect_after(m, 4 * 60, ""));
+    m = expect_event(m, 4 * 60, "topic payments is no longer reported for its traffic");
+    model_unref(expect_after(m, 0, ""));
 }
 
 TEST_MAIN()
@@ -304,6 +359,8 @@ TEST_MAIN()
         cmocka_unit_test(test_silences),
         cmocka_unit_test(test_surges),
         cmocka_unit_test(test_moves),
+        cmocka_unit_test(test_a_job_that_ran_when_recording_began_has_not_moved),
+        cmocka_unit_test(test_an_old_silence_is_examined_before_a_steady_rate),
         cmocka_unit_test(test_a_surge_keeps_its_start_until_it_ends),
         cmocka_unit_test(test_a_move_ends_with_a_reader_and_becomes_a_silence),
         cmocka_unit_test(test_a_silence_needs_a_reader_and_a_writable_topic)};

@@ -120,6 +120,27 @@ static void test_a_healthy_week_raises_no_report(UNUSED void **state)
     assert_int_equal(failed, 0);
 }
 
+static void test_weeks_that_once_raised_a_report(UNUSED void **state)
+{
+    static const struct {
+        uint64_t seed;
+        enum pattern pattern;
+    } weeks[] = {
+        {300, PATTERN_OFFICE_HOURS},  /* These open earlier than a week before. */
+        {315, PATTERN_OFFICE_HOURS},
+        {345, PATTERN_OFFICE_HOURS},
+        {305, PATTERN_NIGHTLY_JOB},   /* These run longer than a week before. */
+        {347, PATTERN_NIGHTLY_JOB},
+        {347, PATTERN_NIGHTLY_EXTRA},
+        {318, PATTERN_HOURLY_EXTRA},  /* Its runs last three minutes. */
+        {330, PATTERN_ON_AND_OFF},    /* These pause for 22 minutes. */
+        {336, PATTERN_ON_AND_OFF},
+    };
+    assert_int_equal(ARRAY_SUM(int, week, weeks, ARRAY_LENGTH(weeks),
+                               raises_report(week->seed, week->pattern)),
+                     0);
+}
+
 /* Faults. Each starts at sim->now_ms, and returns the client that its report must name. */
 
 static const char *usual_client_of(const struct sim *sim)
@@ -223,6 +244,7 @@ TEST_MAIN()
     }
     const struct CMUnitTest tests[] = {
         SLOW_TEST(cmocka_unit_test(test_a_healthy_week_raises_no_report)),
+        SLOW_TEST(cmocka_unit_test(test_weeks_that_once_raised_a_report)),
         cmocka_unit_test(test_a_dead_writer_is_named),
         cmocka_unit_test(test_a_moved_writer_is_named), cmocka_unit_test(test_a_surge_is_named)};
     return cmocka_run_group_tests(tests, nullptr, nullptr);

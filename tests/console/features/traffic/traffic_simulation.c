@@ -55,7 +55,6 @@ void sim_free(struct sim *sim)
 
 void sim_start_recording(struct sim *sim)
 {
-    sim->recording_since_ms = sim->now_ms;
     for (int i = 0; i < SIM_BROKERS; i++) {
         sim->stores[i] = activity_store_new(1 << 20, sim->now_ms);
     }
@@ -254,8 +253,7 @@ void sim_run(struct sim *sim, int64_t duration_ms)
         double start = 0;
         bool reports = sim->pattern == PATTERN_NIGHTLY_JOB &&
                        is_within(t.hour, find_job_end(sim, t.day, &start), 0.1);
-        /* Brokers that have begun to record during its run cannot tell that from a move. */
-        if (reports && sim->now_ms - sim->recording_since_ms > 6 * USUAL_HOUR_MS) {
+        if (reports) {
             write_minute(sim, SIM_UNREAD, sim->rate);
         } else {
             write_minute(sim, sim->topic, sim_rate_at(sim, sim->now_ms) * sim->factor);

@@ -53,7 +53,6 @@ struct sim {
     bool has_incidents;    /* Deployments, moves of the leader, and brokers that are down. */
 
     struct activity_store *stores[SIM_BROKERS]; /* NULL before sim_start_recording(). */
-    int64_t recording_since_ms;
     int leader;
     int64_t down_until_ms; /* Of the broker that does not lead. */
     int64_t down_since_ms;
