@@ -15,6 +15,7 @@
 #include "console/core/snapshot/groups/commit_history.h"
 #include "console/core/snapshot/groups/deliveries.h"
 #include "console/core/snapshot/groups/group_activity.h"
+#include "console/core/snapshot/groups/offset_jump.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/snapshot/totals.h"
 
@@ -459,7 +460,13 @@ static enum group_cause judge_stall(const struct facts *f, struct group_diagnosi
 static enum group_cause judge_rewind(const struct facts *f, struct group_diagnosis *d)
 {
     const struct model_group *g = f->group;
-    const struct model_offset *jumped = ARRAY_FIND(o, g->offsets, g->offset_count, o->jump != NULL);
+    /* After one seek in all partitions, a consumer may fetch some of them only much later. */
+    const struct model_offset *jumped = NULL;
+    FOR_EACH(o, g->offsets, g->offset_count) {
+        if (o->jump != NULL && (jumped == NULL || o->jump->at_ms < jumped->jump->at_ms)) {
+            jumped = o;
+        }
+    }
     if (jumped == NULL) {
         return GROUP_CAUSE_REWOUND;
     }

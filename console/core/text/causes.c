@@ -729,10 +729,16 @@ static bool is_symptom(const struct diagnosis *d, const struct model_reason *r)
     }
 }
 
-/* Missing data ranks between warnings and notices. */
+/* Missing data ranks between warnings and notices. Among those, a failing application comes before
+ * self-healing, whose proposals can stay for weeks. */
 static int rank_of(const struct model_cause *c)
 {
-    return c->severity == MODEL_HEALTH_OK ? -1 : (int)c->severity;
+    if (c->severity != MODEL_HEALTH_OK) {
+        return (int)c->severity;
+    }
+    bool is_of_application = c->reason == MODEL_REASON_GROUP_BEHIND ||
+                             health_condition_of(c->reason)->application != NULL;
+    return is_of_application || health_precedes(c->reason, MODEL_REASON_HEALING) ? -1 : -2;
 }
 
 /* Adds one cause for the nodes that report the condition, and returns their number. */

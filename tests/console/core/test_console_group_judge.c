@@ -19,6 +19,8 @@
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/group_activity.h"
+#include "console/core/snapshot/groups/offset_jump.h"
+#include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/topology.h"
 #include "console/core/text/causes.h"
 #include "tests/support/rng.h"
@@ -248,6 +250,32 @@ static void test_idle_groups_fold_below_the_most_urgent_ones(void **state)
     assert_string_equal(first[1].what, "group g38 is falling behind");
     assert_string_equal(first[8].what, "other groups with problems: 2");
     assert_int_equal(first + 9 - causes, count); /* The idle groups have no line. */
+    model_unref(m);
+}
+
+static void test_the_earliest_jump_is_named_above_a_proposal(UNUSED void **state)
+{
+    static struct model_cause causes[MODEL_MAX_CAUSES];
+    struct model *m = model_new();
+    struct model_group *g = add_cluster(m, START_MS, 2, 1);
+    struct offset_jump jumps[] = {{AGO(30), 7, 20}, {AGO(90), 0, 500}};
+    for (int i = 0; i < 2; i++) {
+        g->offsets[i].jump = &jumps[i];
+        g->progress = g->offsets[i].progress = MODEL_REWOUND;
+    }
+    struct model_goal goal = {HEALING_FILL, 1, HEALING_GOAL_PROPOSED, .reason = ""};
+    m->healing = &(struct model_healing){
+        .state = HEALING_ACTIVE, .state_reason = "", .goals = &goal, .goal_count = 1};
+    model_freeze(m);
+    int count = model_causes(m, causes);
+    int at = FIND_INDEX(i, count, causes[i].group != NULL);
+    assert_true(at >= 0 && FIND_INDEX(i, count, causes[i].reason == MODEL_REASON_HEALING) > at);
+    const struct model_cause *jumped = &causes[at];
+    assert_int_equal(jumped->since_ms, AGO(90));
+    assert_string_equal(jumped->what, "group g00 jumped back");
+    assert_true(starts_with(jumped->symptoms, "m1@h went back to offset 0 of orders-1 at "));
+    char *brief = TEXT_BUFFER;
+    assert_true(group_diagnosis_abridge(g, brief) && starts_with(brief, "m1 at "));
     model_unref(m);
 }
 
@@ -1191,6 +1219,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_facts),
         cmocka_unit_test(test_idle_groups_fold_below_the_most_urgent_ones),
+        cmocka_unit_test(test_the_earliest_jump_is_named_above_a_proposal),
         cmocka_unit_test(test_workloads_keep_their_diagnosis),
         cmocka_unit_test(test_time_left_is_steady),
         cmocka_unit_test(test_read_rate_has_bounds),

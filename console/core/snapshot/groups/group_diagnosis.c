@@ -425,7 +425,8 @@ static void explain_jump(const struct subject *s, struct group_explanation *out)
     const struct model_offset *o = s->offset;
     int others = s->diagnosis->count - 1;
     add_member(s, "", out->evidence);
-    text_add(out->evidence, " went back to offset %s of %s-%d at %s; position %s, committed %s",
+    text_add(out->evidence,
+             " went back to offset %s of %s-%d at %s without committing; position %s, committed %s",
              TEXT_NUMBER(o->jump->to_offset), o->topic, (int)o->partition,
              format_jump_time(s, TEXT_BUFFER), TEXT_NUMBER(o->jump->position),
              TEXT_NUMBER(o->committed));
@@ -692,7 +693,7 @@ static const struct {
         "make the producers spread these records, because only one member can read a partition"},
     [GROUP_CAUSE_SLOW_MEMBER] = {"slow member", "has a slow member", explain_slow_member,
         "check that consumer and its host, or replace it"},
-    [GROUP_CAUSE_JUMPED_BACK] = {"jumped back", "jumped back without committing", explain_jump,
+    [GROUP_CAUSE_JUMPED_BACK] = {"jumped back", "jumped back", explain_jump,
         "it processes old records again; unless that is intended, find out why it seeks"},
     [GROUP_CAUSE_STUCK] = {"stuck", "is stalled", explain_stall, NULL},
     [GROUP_CAUSE_LOCKS_EXPIRE] = {"locks expire", "lets its locks expire", explain_expired_locks,
@@ -813,7 +814,7 @@ bool group_diagnosis_abridge(const struct model_group *g, char out[TEXT_MAX])
     }
     if (group_diagnosis_of(g)->cause == GROUP_CAUSE_JUMPED_BACK) {
         const struct subject s = subject_of(g);
-        text_format(out, "%s, %s", text_or(group_diagnosis_client_id(g), "a member"),
+        text_format(out, "%s at %s", text_or(group_diagnosis_client_id(g), "a member"),
                     format_jump_time(&s, TEXT_BUFFER));
         return true;
     }

@@ -144,7 +144,7 @@ enum event {
     HANGS_BESIDE_KCAT    /* Another program with its id and host reads from the beginning. */
 };
 
-static const char JUMPED[] = "group_behind group billing jumped back without committing: "
+static const char JUMPED[] = "group_behind group billing jumped back: "
                              "billing-1@h went back to offset ";
 
 static const struct consumer {
