@@ -121,6 +121,11 @@ static struct commit_history begin_history(const struct model_offset *o, int64_t
         model_known(o->lag_ms) && !o->lag_read && o->lag_ms < at_ms - h.commit_ms + CURRENT_MS) {
         h.caught_up_ms = h.commit_ms;
     }
+    /* A share group has no commits, but a busy one always has a few new records in flight. */
+    if (o->lag > 0 && o->deliveries != NULL && model_known(o->lag_ms) && !o->lag_read &&
+        o->lag_ms < CURRENT_MS) {
+        h.caught_up_ms = at_ms - o->lag_ms;
+    }
     return h;
 }
 

@@ -12,6 +12,7 @@
 #include "console/core/health/group_causes.h"
 #include "console/core/model/derive.h"
 #include "console/core/model/rate_and_lag_trends.h"
+#include "console/core/model/recent_samples.h"
 #include "console/core/poller/responses/delivery_tracker.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/deliveries.h"
@@ -46,6 +47,7 @@ struct queue {
     struct delivery_tracker tracker;
     struct trends *trends;
     const struct model *last;
+    struct recent_samples *samples; /* For the first poll, or NULL. */
 };
 
 static int64_t now_ms_of(const struct queue *q)
@@ -203,7 +205,12 @@ static const struct model_group *poll_queue(struct queue *q)
     }
     delivery_tracker_publish(&q->tracker, m, m->taken_ms);
     model_derive(m);
-    trends_update(q->trends, m);
+    if (q->samples != NULL) {
+        p->reporter = p->leader;
+        trends_update_with_samples(q->trends, m, q->samples);
+    } else {
+        trends_update(q->trends, m);
+    }
     model_freeze(m);
     trends_keep_snapshot(q->trends, m);
     model_unref(q->last);
@@ -353,6 +360,24 @@ static void test_a_long_job_is_no_stall(UNUSED void **state)
     queue_free(q);
 }
 
+/* The topic has had ten records a second for four minutes. */
+static void test_a_new_console_knows_that_workers_keep_up(UNUSED void **state)
+{
+    for (int lag = 5; lag <= 500; lag *= 10) {
+        const struct value_sample watermarks[] = {{START_MS - 240000, START_MS - 240000, 0},
+                                                  {START_MS - 239900, START_MS, 2400}};
+        struct past_object partition = {
+            .group = "", .topic = "jobs", .broker = 1, .offsets = {watermarks, 2}};
+        struct queue *q = queue_new();
+        q->samples = &(struct recent_samples){
+            .window_ms = 240000, .read_ms = START_MS, .objects = &partition, .object_count = 1};
+        work(q, &(struct workload){1, .accepted = 2400 - lag, .arrived = lag});
+        assert_int_equal(poll_queue(q)->progress,
+                         lag == 5 ? MODEL_KEEPS_UP : MODEL_PROGRESS_UNKNOWN);
+        queue_free(q);
+    }
+}
+
 static void test_counts_are_unknown_on_kafka(UNUSED void **state)
 {
     struct queue *q = queue_new();
@@ -385,6 +410,7 @@ TEST_MAIN()
         cmocka_unit_test(test_a_new_console_sees_a_past_burst),
         cmocka_unit_test(test_leaders_change_and_restart),
         cmocka_unit_test(test_a_long_job_is_no_stall),
+        cmocka_unit_test(test_a_new_console_knows_that_workers_keep_up),
         cmocka_unit_test(test_counts_are_unknown_on_kafka),
         cmocka_unit_test(test_a_broker_cannot_exceed_the_budget),
     };
