@@ -178,11 +178,10 @@ def test_without_a_terminal():
 @pytest.mark.needs('tmux')
 def test_the_first_frame_has_rates_and_none_of_the_setup():
     terminal = Terminal('conf/demo.sh', 160, 45)
-    first = terminal.expect(r'(?s)data \d+s old · .*q quit', 180).string  # Earlier frames are of an unfinished poll.
+    first = terminal.expect(r'(?s)data \d+s old.*q quit', 180).string
     assert re.search(r'storefront +[0-9]+/s .* page-views .* recommendations +[0-9,]+ +~[0-9]+s', first), first
     assert re.search(r'Records/s +[0-9]+ ', first) and re.search(r'\b[3-9]\d groups', first), first
-    assert not re.search('User:|rebalance|created', first), first
-    terminal.expect(r'\A[^—]*q quit[^—]*\Z')  # The console measures the brokers' response times from its second poll on.
+    assert not re.search('User:|rebalance|created|—', first), first
     terminal.quit()
 
 

@@ -415,6 +415,16 @@ void poll_send_probes(struct poll *p)
     }
 }
 
+/* The first poll starts without connections, so its probes come later. A command that reads
+ * everything waits for a second poll instead, if it shows response times. */
+void poll_send_first_probes(struct poll *p)
+{
+    if (p->draft->first_ms == 0 && !p->scope.everything &&
+        (p->scope.parts & MODEL_HEALTH_PARTS) == MODEL_HEALTH_PARTS) {
+        poll_send_probes(p);
+    }
+}
+
 void poll_note_overdue_requests(struct poll *p)
 {
     FOR_EACH_MUTABLE(b, p->draft->brokers, p->draft->broker_count) {

@@ -212,6 +212,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
         poll_request_controller_conditions(p);
         break;
     case STAGE_FOLLOWERS:
+        poll_send_first_probes(p);
         poll_probe_fenced_brokers(p);
         poll_request_log_ends(p, false);
         poll_request_groups(p);

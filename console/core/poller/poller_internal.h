@@ -48,6 +48,7 @@ void poll_request_broker_configs(struct poll *p, int32_t broker,
                                  void (*handler)(struct call *c, const void *response));
 /* See poll_probes.c. */
 void poll_send_probes(struct poll *p);
+void poll_send_first_probes(struct poll *p);
 void poll_note_overdue_requests(struct poll *p);
 void poll_note_connect_errors(struct poll *p);
 void poll_probe_fenced_brokers(struct poll *p);

@@ -168,6 +168,8 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
         add_playback_position(ui, list, now_ms);
     } else if (ui->model == NULL) {
         text_add(add_item(list, STYLE_NORMAL, ESSENTIAL), "no data yet");
+    } else if (ui->model->loading) {
+        text_add(add_item(list, STYLE_WARNING, ESSENTIAL), "loading, incomplete");
     } else {
         add_data_age(ui, list, now_ms);
     }

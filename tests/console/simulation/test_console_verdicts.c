@@ -25,6 +25,7 @@
 #include "console/core/model/recent_samples.h"
 #include "console/core/poller/poller.h"
 #include "console/core/poller/session.h"
+#include "console/core/snapshot/broker_status.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/group_diagnosis.h"
 #include "console/core/text/causes.h"
@@ -547,6 +548,8 @@ static void test_the_first_frame_has_rates_and_trends(UNUSED void **state)
     assert_int_equal(m->rate_window_ms, MODEL_RATE_WINDOW_MS);
     assert_true(ARRAY_ALL(point, t->recent_rates.points, SPARKLINE_POINTS, *point > 0));
     assert_true(sparkline_is_active(&m->brokers[0].recent_rates));
+    assert_true(
+        ARRAY_ALL(b, m->brokers, m->broker_count, model_known(broker_status_of(b)->response_us)));
     assert_true(g->recent_lags.points[SPARKLINE_POINTS - 1] > g->recent_lags.points[1]);
     assert_in_range(g->lag_ms, 2 * MINUTE_MS - 3000, 2 * MINUTE_MS + 3000);
     assert_int_equal(g->lag_trend, MODEL_GROWING);

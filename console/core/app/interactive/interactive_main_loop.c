@@ -29,6 +29,8 @@
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 20 }; /* A large frame exceeds a terminal's buffer. */
 
 enum { JOB_POLL_MS = 20 };
+/* The first poll has no trends or verdicts until it ends. Only a slow one is shown before then. */
+enum { LOADING_HIDDEN_MS = 500 };
 
 struct app {
     struct session session;
@@ -63,6 +65,8 @@ struct app {
     enum model_health title_health;
     /* With --sample, the first frame waits for a snapshot of this Unix time; otherwise it is 0. */
     int64_t first_frame_ms;
+    /* Until then, as returned by uv_now(), the screen keeps saying that it is connecting. */
+    uint64_t hidden_until_ms;
     int64_t from_ms; /* --from as a Unix time, or 0. */
     bool dirty;
     bool shutting_down;
@@ -206,6 +210,8 @@ static void on_snapshot(void *ctx, const struct model *m)
     apply_restrictions(app, m->cluster_id);
     app->ui.now_ms = clock_ms();
     app->first_frame_ms = m->taken_ms >= app->first_frame_ms ? 0 : app->first_frame_ms;
+    bool is_first_part = app->ui.model == NULL && m->loading && app->ui.has_terminal;
+    app->hidden_until_ms = is_first_part ? uv_now(&app->session.loop) + LOADING_HIDDEN_MS : 0;
     change_journal_observe(app->journal, m);
     ui_show(&app->ui, m);
     /* Record any finished admin action in the change journal first. Otherwise the check below would
@@ -281,6 +287,7 @@ static void on_keys(uv_poll_t *handle, int status, int events)
         }
         app->ui.now_ms = clock_ms();
         app->first_frame_ms = 0;
+        app->hidden_until_ms = 0;
         if (got == SCREEN_PASTED) {
             ui_paste(&app->ui, key);
         } else if (got == SCREEN_MOUSE) {
@@ -424,7 +431,7 @@ static void on_prepare(uv_prepare_t *handle)
     if (!app->dirty || app->shutting_down || app->is_job_running || app->first_frame_ms != 0) {
         return;
     }
-    if (screen_has_pending_output(app->screen)) {
+    if (screen_has_pending_output(app->screen) || uv_now(handle->loop) < app->hidden_until_ms) {
         uv_timer_start(&app->retry, on_clock, REDRAW_RETRY_MS, 0);
         return;
     }
