@@ -29,19 +29,22 @@ static void keep_audit_line(UNUSED void *ctx, const struct logger_record *record
     }
 }
 
-static void allow(const char *principal, enum acl_operation operation, enum acl_resource_type type,
-                  const char *prefix)
+static void add_acl(const char *principal, int8_t permission, enum acl_operation operation,
+                    enum acl_resource_type type, const char *prefix)
 {
-    struct create_acls_request_creation acl = {(int8_t)type,
-                                               wire_str(prefix),
-                                               type == ACL_CLUSTER ? ACL_LITERAL : ACL_PREFIXED,
-                                               wire_str(principal),
-                                               wire_str("*"),
-                                               (int8_t)operation,
-                                               ACL_ALLOW};
+    struct create_acls_request_creation acl = {
+        (int8_t)type,        wire_str(prefix), type == ACL_CLUSTER ? ACL_LITERAL : ACL_PREFIXED,
+        wire_str(principal), wire_str("*"),    (int8_t)operation,
+        permission};
     const struct create_acls_response *response = raw_conn_call(
         admin, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){.creations = {&acl, 1}}, &arena);
     assert_int_equal(response->results.items->error_code, KAFKA_NONE);
+}
+
+static void allow(const char *principal, enum acl_operation operation, enum acl_resource_type type,
+                  const char *prefix)
+{
+    add_acl(principal, ACL_ALLOW, operation, type, prefix);
 }
 
 /* Ann and Bob may alter the topics "t...", and only Ann "secret...". The viewer describes "t...".
@@ -227,6 +230,21 @@ static void test_a_change_needs_its_rights(UNUSED void **state)
     assert_string_equal(list_ids(viewer), "creation configs ");
 }
 
+static void test_an_author_needs_rights_too(UNUSED void **state)
+{
+    struct alter_shared_entry_request creation = new_change("creation", "new", 0);
+    creation.objects.items->operations = 1 << ACL_CREATE;
+    allow("User:ann", ACL_CREATE, ACL_CLUSTER, "kafka-cluster");
+    assert_int_equal(send_request(ann, creation), KAFKA_NONE);
+    assert_int_equal(send_request(ann, new_change("c", "secret", 0)), KAFKA_NONE);
+    assert_int_equal(send_request(ann, new_entry(SHARED_MUTE, "m", ACL_TOPIC, "secret")),
+                     KAFKA_NONE);
+    assert_string_equal(list_ids(ann), "m c creation ");
+    add_acl("User:ann", ACL_DENY, ACL_ALL, ACL_TOPIC, "secret");
+    assert_string_equal(list_ids(ann), "creation ");
+    assert_int_equal(delete_entry(ann, "m"), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+}
+
 static void test_a_mute_or_note_needs_more_than_describe(UNUSED void **state)
 {
     static const struct {
@@ -374,8 +392,8 @@ static void test_who_loses_an_entry(UNUSED void **state)
                                               .version = i,
                                               .size_bytes = 2};
         }
-        bool fits =
-            fair_share_make_room(entries, 5, &(struct share_write){"a", c->size_bytes, 10, 0});
+        bool fits = fair_share_choose_evictions(entries, 5,
+                                                &(struct share_write){"a", c->size_bytes, 10, 0});
         FOR_EACH(entry, entries, 5) {
             evicted[entry->version] = entry->is_evicted ? 'x' : '.';
         }
@@ -398,6 +416,9 @@ static void test_entries_expire_by_the_proven_time(UNUSED void **state)
 
 static void test_a_purge_covers_the_entries_of_the_deleted_topic(UNUSED void **state)
 {
+    /* Each of these fills a slice of the purge. */
+    assert_int_equal(send_request(ann, new_change("a-large", "t", 100000)), KAFKA_NONE);
+    assert_int_equal(send_request(ann, new_change("b-large", "t2", 100000)), KAFKA_NONE);
     struct alter_shared_entry_request running = new_change("running", "t", 1);
     running.holds_lease = true;
     assert_int_equal(send_request(ann, running), KAFKA_NONE);
@@ -410,11 +431,14 @@ static void test_a_purge_covers_the_entries_of_the_deleted_topic(UNUSED void **s
     one_broker_run(broker, 1000);
     raw_conn_create_topic(admin, "t", nullptr);
     assert_int_equal(send_request(ann, new_change("successor", "t", 1)), KAFKA_NONE);
-    const struct alter_deleted_topic_response *purged = raw_conn_call(
-        admin, WIRE_ALTER_DELETED_TOPIC, 1,
-        &(struct alter_deleted_topic_request){.topic_id = broker->topic_id, .purge = true}, &arena);
-    assert_int_equal(purged->error_code, KAFKA_NONE);
-    assert_string_equal(list_ids(ann), "successor other running ");
+    for (int attempt = 0; attempt < 2; attempt++) {
+        struct alter_deleted_topic_request purge = {
+            .topic_id = broker->topic_id, .purge = true, .purged_name = wire_str("t")};
+        const struct alter_deleted_topic_response *purged =
+            raw_conn_call(admin, WIRE_ALTER_DELETED_TOPIC, 1, &purge, &arena);
+        assert_int_equal(purged->error_code, KAFKA_NONE);
+        assert_string_equal(list_ids(ann), "successor other running b-large ");
+    }
 }
 
 static void test_a_lease_outlasts_a_failover_and_reads_need_no_quorum(UNUSED void **state)
@@ -454,6 +478,7 @@ TEST_MAIN()
         cmocka_unit_test(test_who_loses_an_entry),
         ON_BROKER(test_the_broker_names_every_writer),
         ON_BROKER(test_a_change_needs_its_rights),
+        ON_BROKER(test_an_author_needs_rights_too),
         ON_BROKER(test_a_mute_or_note_needs_more_than_describe),
         ON_BROKER(test_late_and_repeated_requests_overwrite_nothing),
         ON_BROKER(test_only_a_silent_run_is_taken_over),

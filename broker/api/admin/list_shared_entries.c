@@ -74,15 +74,35 @@ static void begin_entry(struct request *request, struct listing *listing)
     }
 }
 
-/* The body of a change of configs has their values, which Describe does not reveal. */
-static bool may_read(const struct request *request, const struct stored_shared_part_object *object)
+static bool may_change(const struct request *request, int32_t operations,
+                       enum acl_resource_type type, struct wire_str name)
+{
+    for (enum acl_operation operation = ACL_READ; operation < ACL_OPERATIONS; operation++) {
+        bool cluster_suffices =
+            type == ACL_TOPIC && (operation == ACL_CREATE || operation == ACL_DELETE);
+        if ((operations & 1 << operation) != 0 && !api_is_allowed(request, operation, type, name) &&
+            !(cluster_suffices &&
+              api_is_allowed(request, operation, ACL_CLUSTER, ACL_CLUSTER_NAME))) {
+            return false;
+        }
+    }
+    return operations != 0;
+}
+
+/* The body of a change of configs has their values, which Describe does not reveal.
+ *
+ * Create and AlterConfigs do not imply Describe, so the author may also read what it could write
+ * now. Its principal alone is not enough: where ACLs name hosts, all may be User:ANONYMOUS. */
+static bool may_read(const struct request *request, const struct stored_shared_part_object *object,
+                     bool is_own)
 {
     auto type = (enum acl_resource_type)object->resource_type;
     struct wire_str name = type == ACL_CLUSTER ? ACL_CLUSTER_NAME : object->name;
     bool has_configs =
         (object->operations & (1 << ACL_ALTER_CONFIGS | 1 << ACL_DESCRIBE_CONFIGS)) != 0;
-    return api_is_allowed(request, ACL_DESCRIBE, type, name) &&
-           (!has_configs || api_is_allowed(request, ACL_DESCRIBE_CONFIGS, type, name));
+    return (api_is_allowed(request, ACL_DESCRIBE, type, name) &&
+            (!has_configs || api_is_allowed(request, ACL_DESCRIBE_CONFIGS, type, name))) ||
+           (is_own && may_change(request, object->operations, type, name));
 }
 
 /* Returns false if the entry is not to be listed. */
@@ -96,7 +116,7 @@ static bool read_part(struct request *request, struct listing *listing)
         return false;
     }
     FOR_EACH_ITEM(object, part.objects) {
-        if (!listing->is_own && !may_read(request, object)) {
+        if (!may_read(request, object, listing->is_own)) {
             return false;
         }
         if (listing->only_id != nullptr || entry->objects.count < SHARED_LISTED_OBJECTS_MAX) {

@@ -1,7 +1,7 @@
 /* AlterSharedEntry, whose schema has the rules.
  *
  * Happy path: check the caller's rights -> check that no other run holds the entry or has written
- * it since the caller read it -> add its rows -> if the store is full, make room in slices.
+ * it since the caller read it -> add its rows -> if the store is full, evict other entries.
  *
  * Failure modes: two consoles read version 7 of an interrupted change, and both ask to continue it.
  * The controller handles one request at a time, so the second finds another version. A forwarded
@@ -36,11 +36,12 @@ struct alteration {
     struct stored_shared_entry *old; /* NULL also if its row is unreadable. */
     struct stored_shared_entry entry;
     struct stored_shared_part content; /* Has no objects if the write keeps the stored ones. */
-    bool is_planned;
+    struct rights_check rights;
+    size_t step; /* An index into write_steps. */
     struct {
         struct share_entry *items;
         int32_t count;
-    } others; /* The entries that the search for room has visited. */
+    } others; /* The entries that evict_if_full() has visited. */
 };
 
 static bool is_last_writer(const struct alteration *self)
@@ -79,8 +80,8 @@ static enum kafka_error check_is_unchanged(struct alteration *self)
 
 static enum kafka_error check_stored_rights(struct alteration *self)
 {
-    return entry_rights_check_stored(self->call, self->controller->image, self->id, self->old,
-                                     &self->why);
+    return self->row != nullptr ? entry_rights_check_stored(&self->rights, self->id, self->old)
+                                : KAFKA_NONE;
 }
 
 static void set_version(const struct alteration *self, int64_t version)
@@ -133,17 +134,14 @@ static enum kafka_error renew(struct alteration *self)
     return KAFKA_NONE;
 }
 
+/* The author needs the rights too. Where ACLs name hosts, every client may be User:ANONYMOUS. */
 static enum kafka_error delete_entry(struct alteration *self)
 {
     const struct image *image = self->controller->image;
     const struct stored_shared_entry *old = self->old;
-    if (self->row == nullptr) {
+    RETURN_IF_ERROR(check_stored_rights(self));
+    if (self->row == nullptr || task_is_paused(self->controller)) {
         return KAFKA_NONE;
-    }
-    bool is_own = old != nullptr && wire_str_is(old->author.principal, self->principal) &&
-                  wire_str_is(old->editor.principal, self->principal);
-    if (!is_own) {
-        RETURN_IF_ERROR(check_stored_rights(self));
     }
     if (old != nullptr) {
         RETURN_IF_ERROR(check_is_unchanged(self));
@@ -217,22 +215,42 @@ static enum kafka_error check_creation(struct alteration *self)
     return KAFKA_NONE;
 }
 
-static enum kafka_error check_update(struct alteration *self, bool has_content)
+static enum kafka_error check_update(struct alteration *self)
 {
     const struct stored_shared_entry *old = self->old;
-    bool continues = is_last_writer(self);
     if (old == nullptr || old->kind != SHARED_CHANGE || self->request->kind != SHARED_CHANGE ||
-        (continues ? self->request->sequence < old->sequence
-                   : self->request->expected_version == 0)) {
+        (is_last_writer(self) ? self->request->sequence < old->sequence
+                              : self->request->expected_version == 0)) {
         return refuse_stale(self);
     }
-    RETURN_IF_ERROR(check_stored_rights(self));
-    if (!continues) {
-        RETURN_IF_ERROR(check_is_unchanged(self));
+    return KAFKA_NONE;
+}
+
+static enum kafka_error check_size(struct alteration *self, int64_t size_bytes)
+{
+    if (size_bytes > SHARED_ENTRY_MAX_BYTES) {
+        return ERR_FAIL(&self->why, KAFKA_MESSAGE_TOO_LARGE,
+                        "the change needs %" PRId64 " KiB, and the cluster stores at most %d KiB",
+                        (size_bytes + 1023) >> 10, SHARED_ENTRY_MAX_BYTES >> 10);
     }
-    if (has_content && !wire_str_is(old->author.principal, self->principal)) {
-        return ERR_FAIL(&self->why, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
-                        "only its author may replace the plan of change %s", self->id);
+    return KAFKA_NONE;
+}
+
+/* Fills in self->content, unless it is certain to be too large. */
+static enum kafka_error copy_content(struct alteration *self)
+{
+    enum { OBJECT_MIN_BYTES = 7, HEX_DIGITS_PER_BYTE = 2 };
+    const struct alter_shared_entry_request *request = self->request;
+    int64_t size_bytes = MAX(request->body.size, 0);
+    FOR_EACH_ITEM(object, request->objects) {
+        size_bytes += object->name.size + OBJECT_MIN_BYTES;
+    }
+    RETURN_IF_ERROR(check_size(self, HEX_DIGITS_PER_BYTE * size_bytes));
+    self->content.body = request->body;
+    FOR_EACH_ITEM(object, request->objects) {
+        *PUSH_ITEM(self->call->arena, self->content.objects) = (struct stored_shared_part_object){
+            object->resource_type, object->name,
+            request->kind == SHARED_CHANGE ? object->operations : 0};
     }
     return KAFKA_NONE;
 }
@@ -240,30 +258,14 @@ static enum kafka_error check_update(struct alteration *self, bool has_content)
 /* Adds the parts, and sets self->entry.size_bytes to their size. */
 static enum kafka_error put_content(struct alteration *self)
 {
-    const struct alter_shared_entry_request *request = self->request;
-    struct stored_shared_part *content = &self->content;
-    int64_t size_bytes = request->body.size;
-    FOR_EACH_ITEM(object, request->objects) {
-        size_bytes += object->name.size + 1;
+    if (self->old != nullptr && !wire_str_is(self->old->author.principal, self->principal)) {
+        return ERR_FAIL(&self->why, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+                        "only its author may replace the plan of change %s", self->id);
     }
-    if (size_bytes <= SHARED_ENTRY_MAX_BYTES / 2) {
-        content->body = request->body;
-        FOR_EACH_ITEM(object, request->objects) {
-            *PUSH_ITEM(self->call->arena, content->objects) = (struct stored_shared_part_object){
-                object->resource_type, object->name,
-                request->kind == SHARED_CHANGE ? object->operations : 0};
-        }
-        RETURN_IF_ERROR(entry_rights_check(self->call, request->kind, content, &self->why));
-        shared_rows_delete_parts(self->controller->image, self->records, self->id);
-        size_bytes = shared_rows_put_parts(self->records, self->id, content, &self->entry);
-    } else {
-        size_bytes *= 2;
-    }
-    if (size_bytes > SHARED_ENTRY_MAX_BYTES) {
-        return ERR_FAIL(&self->why, KAFKA_MESSAGE_TOO_LARGE,
-                        "the change needs %" PRId64 " KiB, and the cluster stores at most %d KiB",
-                        (size_bytes + 1023) >> 10, SHARED_ENTRY_MAX_BYTES >> 10);
-    }
+    shared_rows_delete_parts(self->controller->image, self->records, self->id);
+    int64_t size_bytes =
+        shared_rows_put_parts(self->records, self->id, &self->content, &self->entry);
+    RETURN_IF_ERROR(check_size(self, size_bytes));
     self->entry.size_bytes = (int32_t)size_bytes;
     return KAFKA_NONE;
 }
@@ -299,7 +301,9 @@ static enum kafka_error put_entry(struct alteration *self, bool has_content)
     return KAFKA_NONE;
 }
 
-static enum kafka_error plan_write(struct alteration *self)
+/* The steps of a write follow. */
+
+static enum kafka_error check_request(struct alteration *self)
 {
     if (self->row == nullptr &&
         (self->request->expected_version != 0 || self->request->objects.count == 0)) {
@@ -312,12 +316,26 @@ static enum kafka_error plan_write(struct alteration *self)
     if (fault != nullptr) {
         return ERR_FAIL(&self->why, KAFKA_INVALID_REQUEST, "%s", fault);
     }
-    enum kafka_error error =
-        self->row == nullptr ? check_creation(self) : check_update(self, has_content);
+    enum kafka_error error = self->row == nullptr ? check_creation(self) : check_update(self);
     RETURN_IF_ERROR(error);
+    return has_content ? copy_content(self) : KAFKA_NONE;
+}
+
+static enum kafka_error check_sent_rights(struct alteration *self)
+{
+    return entry_rights_check_sent(&self->rights, self->request->kind, &self->content);
+}
+
+static enum kafka_error put_rows(struct alteration *self)
+{
+    bool has_content = self->content.objects.count > 0;
+    if (self->old != nullptr && !is_last_writer(self)) {
+        RETURN_IF_ERROR(check_is_unchanged(self));
+    }
     if (has_content) {
         RETURN_IF_ERROR(put_content(self));
     } else {
+        ASSERT(self->old != nullptr);
         self->entry = *self->old;
         self->entry.size_bytes =
             MAX(self->old->size_bytes - shared_rows_size_of(self->row->text), 0);
@@ -359,15 +377,19 @@ static bool visit_other_entries(struct alteration *self)
     return true;
 }
 
-/* Returns 0 also if the task has paused. */
-static enum kafka_error make_room(struct alteration *self)
+static enum kafka_error evict_if_full(struct alteration *self)
 {
-    if (!visit_other_entries(self)) {
+    int64_t growth_bytes =
+        self->entry.size_bytes - (self->old != nullptr ? self->old->size_bytes : 0);
+    bool is_full =
+        self->others.count > 0 ||
+        shared_rows_total_bytes(self->controller->image) + growth_bytes > SHARED_STORE_MAX_BYTES;
+    if (!is_full || !visit_other_entries(self)) {
         return KAFKA_NONE;
     }
     struct share_write write = {self->principal, self->entry.size_bytes, SHARED_STORE_MAX_BYTES,
                                 SPARE_BYTES};
-    if (!fair_share_make_room(self->others.items, (size_t)self->others.count, &write)) {
+    if (!fair_share_choose_evictions(self->others.items, (size_t)self->others.count, &write)) {
         return ERR_FAIL(&self->why, KAFKA_POLICY_VIOLATION,
                         "the user's share of the cluster's changes, mutes and notes is full; "
                         "delete some notes or mutes");
@@ -385,13 +407,9 @@ static enum kafka_error make_room(struct alteration *self)
     return KAFKA_NONE;
 }
 
-static bool needs_room(const struct alteration *self)
-{
-    int64_t growth_bytes =
-        self->entry.size_bytes - (self->old != nullptr ? self->old->size_bytes : 0);
-    return self->others.count > 0 ||
-           shared_rows_total_bytes(self->controller->image) + growth_bytes > SHARED_STORE_MAX_BYTES;
-}
+/* A step that pauses the task returns 0, and runs again in the next slice. */
+static enum kafka_error (*const write_steps[])(struct alteration *self) = {
+    check_request, check_stored_rights, check_sent_rights, put_rows, evict_if_full};
 
 static enum kafka_error write_entry(struct alteration *self)
 {
@@ -402,15 +420,11 @@ static enum kafka_error write_entry(struct alteration *self)
         set_version(self, self->old->version);
         return self->old->lease != SHARED_LEASE_NONE ? renew(self) : KAFKA_NONE;
     }
-    if (!self->is_planned) {
-        RETURN_IF_ERROR(plan_write(self));
-        self->is_planned = true;
-    }
-    if (needs_room(self)) {
-        RETURN_IF_ERROR(make_room(self));
-    }
-    if (task_is_paused(self->controller)) {
-        return KAFKA_NONE;
+    for (; self->step < ARRAY_LENGTH(write_steps); self->step++) {
+        RETURN_IF_ERROR(write_steps[self->step](self));
+        if (task_is_paused(self->controller)) {
+            return KAFKA_NONE;
+        }
     }
     if (request->holds_lease) {
         entry_upkeep_renew(self->controller, self->id);
@@ -436,7 +450,8 @@ static enum kafka_error apply(struct alteration *self)
                         "the id of a shared entry has 1 to %d letters, digits and dashes",
                         SHARED_ID_MAX_BYTES);
     }
-    if (!self->is_planned) {
+    if (self->id == nullptr) {
+        self->rights = (struct rights_check){self->controller, call, .why = &self->why};
         self->id = wire_str_dup(call->arena, self->request->id);
         self->principal = call->client_principal != nullptr ? call->client_principal : "";
         self->row = stored_table_find(self->controller->image, STORED_SHARED_ENTRIES, self->id);

@@ -42,9 +42,9 @@ static enum kafka_error check_change(const struct api_call *call,
 }
 
 /* The rule is that of enum shared_kind. */
-static enum kafka_error check_remark(const struct api_call *call,
-                                     const struct stored_shared_part_object *object,
-                                     struct err_text *why)
+static enum kafka_error check_mute_or_note(const struct api_call *call,
+                                           const struct stored_shared_part_object *object,
+                                           struct err_text *why)
 {
     bool is_topic = object->resource_type == ACL_TOPIC;
     bool is_group = object->resource_type == ACL_GROUP;
@@ -61,39 +61,48 @@ static enum kafka_error check_remark(const struct api_call *call,
                                      : "");
 }
 
-enum kafka_error entry_rights_check(const struct api_call *call, int kind,
-                                    const struct stored_shared_part *content, struct err_text *why)
+static enum kafka_error check_object(const struct rights_check *check, int kind,
+                                     const struct stored_shared_part_object *object)
 {
-    FOR_EACH_ITEM(object, content->objects) {
-        enum kafka_error error = kind == SHARED_CHANGE ? check_change(call, object, why)
-                                                       : check_remark(call, object, why);
-        RETURN_IF_ERROR(error);
+    return kind == SHARED_CHANGE ? check_change(check->call, object, check->why)
+                                 : check_mute_or_note(check->call, object, check->why);
+}
+
+enum kafka_error entry_rights_check_sent(struct rights_check *check, int kind,
+                                         const struct stored_shared_part *content)
+{
+    while (check->next_object < content->objects.count && task_may_continue(check->controller, 0)) {
+        RETURN_IF_ERROR(check_object(check, kind, &content->objects.items[check->next_object++]));
     }
     return KAFKA_NONE;
 }
 
-static enum kafka_error check_unreadable(const struct api_call *call, struct err_text *why)
+static enum kafka_error check_unreadable(const struct rights_check *check)
 {
-    enum kafka_error error = authorize(call, ACL_ALTER, &cluster, true);
+    enum kafka_error error = authorize(check->call, ACL_ALTER, &cluster, true);
     return error == KAFKA_NONE
                ? KAFKA_NONE
-               : ERR_FAIL(why, error, "an unreadable entry needs Alter on the cluster");
+               : ERR_FAIL(check->why, error, "an unreadable entry needs Alter on the cluster");
 }
 
-enum kafka_error entry_rights_check_stored(const struct api_call *call, const struct image *image,
-                                           const char *id, const struct stored_shared_entry *entry,
-                                           struct err_text *why)
+enum kafka_error entry_rights_check_stored(struct rights_check *check, const char *id,
+                                           const struct stored_shared_entry *entry)
 {
     if (entry == nullptr) {
-        return check_unreadable(call, why);
+        return check_unreadable(check);
     }
-    for (int32_t i = 0; i < entry->object_part_count; i++) {
+    struct controller *controller = check->controller;
+    while (check->next_part < entry->object_part_count && task_may_continue(controller, 0)) {
         LOCAL_ARENA(arena);
         struct stored_shared_part part;
-        enum kafka_error error = shared_rows_read_part(image, id, i, &arena, &part)
-                                     ? entry_rights_check(call, entry->kind, &part, why)
-                                     : check_unreadable(call, why);
-        RETURN_IF_ERROR(error);
+        if (!shared_rows_read_part(controller->image, id, check->next_part++, &arena, &part)) {
+            RETURN_IF_ERROR(check_unreadable(check));
+            continue;
+        }
+        task_count_items(controller, part.objects.count);
+        FOR_EACH_ITEM(object, part.objects) {
+            RETURN_IF_ERROR(check_object(check, entry->kind, object));
+        }
     }
     return KAFKA_NONE;
 }

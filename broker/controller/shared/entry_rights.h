@@ -2,13 +2,22 @@
  * api_table.c cannot declare them. A refusal names no object, which the caller may not see. */
 #pragma once
 
+#include "broker/controller/controller_internal.h"
 #include "broker/metadata/shared_rows.h"
-#include "common/wire/request_response.h"
 
-/* Both return 0, or an authorization error with a message in `why`. */
-enum kafka_error entry_rights_check(const struct api_call *call, int kind,
-                                    const struct stored_shared_part *content, struct err_text *why);
+/* An entry can have 100,000 objects, so a check takes several slices of the request's task. */
+struct rights_check {
+    struct controller *controller;
+    const struct api_call *call;
+    struct err_text *why;
+    int32_t next_object; /* Both positions start at 0. */
+    int32_t next_part;
+};
+
+/* Both return 0, or an authorization error with a message in `why`. They also return 0 if the task
+ * has paused, and must then be called again in its next slice. */
+enum kafka_error entry_rights_check_sent(struct rights_check *check, int kind,
+                                         const struct stored_shared_part *content);
 /* `entry` is NULL if its row is unreadable. An entry with such a row needs Alter on the cluster. */
-enum kafka_error entry_rights_check_stored(const struct api_call *call, const struct image *image,
-                                           const char *id, const struct stored_shared_entry *entry,
-                                           struct err_text *why);
+enum kafka_error entry_rights_check_stored(struct rights_check *check, const char *id,
+                                           const struct stored_shared_entry *entry);

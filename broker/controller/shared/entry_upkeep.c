@@ -8,6 +8,7 @@
 #include "broker/controller/shared/entry_upkeep.h"
 
 #include "common/acl/acl.h"
+#include "common/base/hash.h"
 
 enum {
     STEP_MS = 1000,
@@ -20,6 +21,7 @@ enum {
 };
 
 struct lease {
+    UT_hash_handle hh;
     char id[SHARED_ID_MAX_BYTES + 1];
     int64_t renewed_ms;
 };
@@ -33,9 +35,7 @@ struct entry_upkeep {
     struct controller *controller;
     struct env_timer timer;
     int64_t started_ms;
-    struct lease *leases;
-    size_t lease_count;
-    size_t lease_capacity;
+    struct lease *leases;   /* A hash table keyed by id. */
     struct stored_key next; /* The row at which the pass continues, or "" between passes. */
     int64_t next_pass_ms;
     int64_t window_end_ms;
@@ -48,16 +48,16 @@ struct entry_upkeep {
 
 static struct lease *find_lease(const struct entry_upkeep *upkeep, const char *id)
 {
-    return ARRAY_FIND(it, upkeep->leases, upkeep->lease_count, strcmp(it->id, id) == 0);
+    return HASH_GET(upkeep->leases, id, strlen(id));
 }
 
 static struct lease *track_lease(struct entry_upkeep *upkeep, const char *id)
 {
     struct lease *lease = find_lease(upkeep, id);
     if (lease == nullptr) {
-        lease = MEM_PUSH(upkeep->leases, upkeep->lease_count, upkeep->lease_capacity);
+        lease = MEM_NEW(struct lease, .renewed_ms = upkeep->started_ms);
         snprintf(lease->id, sizeof lease->id, "%s", id);
-        lease->renewed_ms = upkeep->started_ms;
+        HASH_ADD_KEYPTR(hh, upkeep->leases, lease->id, (unsigned)strlen(lease->id), lease);
     }
     return lease;
 }
@@ -65,7 +65,7 @@ static struct lease *track_lease(struct entry_upkeep *upkeep, const char *id)
 void entry_upkeep_renew(struct controller *controller, const char *id)
 {
     struct entry_upkeep *upkeep = controller->entry_upkeep;
-    if (upkeep->lease_count == 0) {
+    if (upkeep->leases == nullptr) {
         env_timer_after(controller->env, &upkeep->timer, STEP_MS);
     }
     track_lease(upkeep, id)->renewed_ms = env_now_ms(controller->env);
@@ -133,22 +133,33 @@ static bool names_topic(const struct image *image, const char *id,
     return false;
 }
 
-void entry_upkeep_purge(struct controller *controller, const char *topic, int64_t until_ms,
+void entry_upkeep_purge(struct controller *controller, struct entry_purge *purge,
                         struct record_list *records)
 {
-    size_t count_before = records->count;
-    FOR_EACH_ROW(row, controller->image, STORED_SHARED_ENTRIES, "") {
+    struct stored_key from = purge->next;
+    FOR_EACH_ROW(row, controller->image, STORED_SHARED_ENTRIES, from.text) {
+        if (!task_may_continue(controller, (size_t)row->number)) { /* The entry's size_bytes. */
+            snprintf(purge->next.text, sizeof purge->next.text, "%s", row->key);
+            return;
+        }
         LOCAL_ARENA(arena);
         struct stored_shared_entry entry;
-        if (stored_row_read(row, &arena, &entry) && entry.author.time_ms <= until_ms &&
+        if (stored_row_read(row, &arena, &entry) && entry.author.time_ms <= purge->until_ms &&
             !entry_upkeep_is_leased(controller, row->key, &entry) &&
-            names_topic(controller->image, row->key, &entry, topic)) {
+            names_topic(controller->image, row->key, &entry, purge->topic)) {
             shared_rows_delete(controller->image, records, row->key);
+            purge->has_deleted = true;
         }
     }
-    if (records->count > count_before) {
+    if (purge->has_deleted) {
         (void)entry_upkeep_put_version(controller, records);
     }
+}
+
+static void forget_lease(struct entry_upkeep *upkeep, struct lease *lease)
+{
+    HASH_DEL(upkeep->leases, lease);
+    mem_free(lease);
 }
 
 /* Forgets the silent leases, of which the rows may have been released or deleted since. The next
@@ -156,10 +167,8 @@ void entry_upkeep_purge(struct controller *controller, const char *topic, int64_
 static void end_silent_leases(struct entry_upkeep *upkeep, struct record_list *records)
 {
     const struct controller *controller = upkeep->controller;
-    size_t kept = 0;
-    FOR_EACH(lease, upkeep->leases, upkeep->lease_count) {
+    HASH_FOREACH(lease, upkeep->leases) {
         if (records->count >= STEP_ROWS || !is_silent_since(controller, lease->renewed_ms)) {
-            upkeep->leases[kept++] = *lease;
             continue;
         }
         LOCAL_ARENA(arena);
@@ -170,8 +179,8 @@ static void end_silent_leases(struct entry_upkeep *upkeep, struct record_list *r
             entry.lease = SHARED_LEASE_LAPSED;
             stored_table_put(records, STORED_SHARED_ENTRIES, lease->id, &entry);
         }
+        forget_lease(upkeep, lease);
     }
-    upkeep->lease_count = kept;
 }
 
 /* Finds the leases of earlier controllers, and the expired entries. */
@@ -224,7 +233,7 @@ static void on_timer(struct env_timer *timer)
     }
     env_timer_after(controller->env, timer,
                     must_wait || upkeep->next.text[0] != '\0' ? BUSY_STEP_MS
-                    : upkeep->lease_count > 0                 ? STEP_MS
+                    : upkeep->leases != nullptr               ? STEP_MS
                                                               : PASS_INTERVAL_MS);
 }
 
@@ -242,7 +251,9 @@ void entry_upkeep_stop(struct controller *controller)
     if (upkeep != nullptr) {
         env_timer_cancel(controller->env, &upkeep->timer);
         arena_free(&upkeep->window_arena);
-        mem_free(upkeep->leases);
+        HASH_FOREACH(lease, upkeep->leases) {
+            forget_lease(upkeep, lease);
+        }
         MEM_FREE_AND_NULL(controller->entry_upkeep);
     }
 }

@@ -20,7 +20,16 @@ bool entry_upkeep_admit(struct controller *controller, const char *principal, in
  * Returns the store's new version. */
 int64_t entry_upkeep_put_version(struct controller *controller, struct record_list *records);
 
+/* The caller sets the first two fields, and zeroes the others. */
+struct entry_purge {
+    const char *topic;
+    int64_t until_ms;
+    struct stored_key next;
+    bool has_deleted;
+};
+
 /* Adds the records that delete the entries which name the topic and were created until
- * `until_ms`. A change with a live lease stays, because the purge itself is one. */
-void entry_upkeep_purge(struct controller *controller, const char *topic, int64_t until_ms,
+ * `until_ms`. A change with a live lease stays, because the purge itself is one. If this pauses the
+ * request's task, call it again in the next slice. */
+void entry_upkeep_purge(struct controller *controller, struct entry_purge *purge,
                         struct record_list *records);

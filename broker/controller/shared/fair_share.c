@@ -27,8 +27,8 @@ static size_t add_shares(struct share *shares, struct share_entry *entries, size
     return share_count;
 }
 
-bool fair_share_make_room(struct share_entry *entries, size_t count,
-                          const struct share_write *write)
+bool fair_share_choose_evictions(struct share_entry *entries, size_t count,
+                                 const struct share_write *write)
 {
     ARRAY_SORT(entries, count, by_eviction);
     AUTO_FREE struct share *shares = mem_zalloc((count + 1) * sizeof *shares);

@@ -1,4 +1,4 @@
-/* Chooses the shared entries that make room for a write. It does no I/O.
+/* Chooses the shared entries that a write evicts from a full store. It does no I/O.
  *
  * The principal that uses the most loses its oldest entry, and the write counts as the writer's.
  * If ops has 3 MiB of a full store of 8 MiB, a tenant that keeps writing thus only replaces its own
@@ -31,5 +31,5 @@ struct share_write {
 
 /* `entries` has all but the entry that is written, and is reordered. Returns false if the write
  * does not fit; the marks then mean nothing. */
-bool fair_share_make_room(struct share_entry *entries, size_t count,
-                          const struct share_write *write);
+bool fair_share_choose_evictions(struct share_entry *entries, size_t count,
+                                 const struct share_write *write);

@@ -241,20 +241,26 @@ static enum kafka_error plan_purge(const struct image *image, const struct api_c
     return KAFKA_NONE;
 }
 
-/* A topic that has taken the name keeps the entries from after the deletion, if the time of the
- * deletion is known. */
-static void purge_shared_entries(struct controller *controller, const struct uuid *id,
-                                 const char *name, struct record_list *records)
+/* Returns the time until which the shared entries that name a purged topic are its own. A topic
+ * that has taken the name keeps the later ones, if the time of the deletion is known. The first
+ * request ends the hold, and with it that knowledge, so a repeated one must delete nothing. */
+static int64_t find_purged_until_ms(const struct image *image, const struct uuid *id,
+                                    const char *name)
 {
     LOCAL_ARENA(arena);
     struct held_topic held;
-    bool has_successor = image_topic_by_name(controller->image, name) != NULL &&
-                         held_topic_get(controller->image, id, &arena, &held);
-    entry_upkeep_purge(controller, name, has_successor ? held.deleted_ms : INT64_MAX, records);
+    if (image_topic_by_name(image, name) == NULL) {
+        return INT64_MAX;
+    }
+    if (held_topic_get(image, id, &arena, &held)) {
+        return held.deleted_ms;
+    }
+    return held_topic_was_purged(image, id) ? -1 : INT64_MAX;
 }
 
-void topic_purges_begin(struct controller *controller, struct api_call *call,
-                        struct record_list *records)
+/* Leaves `entries` zeroed if the request changes nothing. */
+static void begin_purge(struct controller *controller, struct api_call *call,
+                        struct entry_purge *entries, struct record_list *records)
 {
     const struct alter_deleted_topic_request *request = call->request;
     struct alter_deleted_topic_response *response = call->response;
@@ -274,8 +280,21 @@ void topic_purges_begin(struct controller *controller, struct api_call *call,
                 (size_t)purge.name.size);
     controller_audit(controller, call, "purged deleted topic %.*s with id %s", (int)purge.name.size,
                      purge.name.data, UUID_TEXT(&id));
-    purge_shared_entries(controller, &id, wire_str_dup(call->arena, purge.name), records);
+    entries->topic = wire_str_dup(call->arena, purge.name);
+    entries->until_ms = find_purged_until_ms(controller->image, &id, entries->topic);
     put_purge(controller, call, &id, &purge, records);
+}
+
+void topic_purges_begin(struct controller *controller, struct api_call *call,
+                        struct record_list *records)
+{
+    struct entry_purge *entries = task_state(controller, sizeof *entries, NULL);
+    if (entries->topic == NULL) {
+        begin_purge(controller, call, entries, records);
+    }
+    if (entries->topic != NULL) {
+        entry_upkeep_purge(controller, entries, records);
+    }
 }
 
 /* Lists the sender of a heartbeat again. Its next report stores what remains. */

@@ -1,8 +1,9 @@
 # A private API: lists the entries of alter_shared_entry.msg, which explains their fields. A broker
 # answers from its own metadata, so it needs no quorum, and may lack a write of the last moments.
 #
-# The caller sees the entries of its own principal, and those on whose objects it has Describe. It also
-# needs DescribeConfigs on an object whose operations include that or AlterConfigs.
+# The caller sees the entries on whose objects it has Describe. It also needs DescribeConfigs on an
+# object whose operations include that or AlterConfigs. In a change of its own principal, the object's
+# operations are enough too.
 request list_shared_entries_request versions 0 flexible 0- key 20034
   kinds int32 0-  # One bit for each enum shared_kind, or 0 for all.
   id string 0- null 0- default null  # Selects one entry, which is returned with all objects and its body.

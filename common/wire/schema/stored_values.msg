@@ -50,7 +50,7 @@ data stored_planned_outage versions 0 flexible 0- key 20045
   keeps_evacuation bool 0-
   next_node_ids []int32 0-
 
-# A change, a mute or a note. See list_shared_entries.msg and broker/metadata/shared_entries.h.
+# A change, a mute or a note. See list_shared_entries.msg and broker/metadata/shared_rows.h.
 data stored_shared_entry versions 0 flexible 0- key 20050
   size_bytes int32 0-  # What this row and its parts count against SHARED_STORE_MAX_BYTES.
   kind int8 0-
