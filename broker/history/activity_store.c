@@ -5,10 +5,12 @@
 #include "broker/history/topic_writers.h"
 #include "common/base/hash.h"
 #include "common/base/list.h"
+#include "common/wire/topic_name.h"
 
 enum {
     SLOTS_MAX = ACTIVITY_FILE_SLOTS * ACTIVITY_FILES_MAX,
     REPLACEABLE_MS = 3600 * 1000,
+    MALLOC_BYTES = 16,
     /* The allocator's headers, the slot, the hash bucket, and an owner for every few records. */
     OVERHEAD_BYTES = 96
 };
@@ -21,7 +23,7 @@ struct owner {
 };
 
 struct read_topic {
-    struct uuid id;      /* Zero in the one that sums up all beyond ACTIVITY_NAMES_MAX. */
+    char *name;          /* NULL in the one that sums up all beyond ACTIVITY_NAMES_MAX. */
     uint64_t offset_sum; /* These three describe the last sample that had the topic. */
     int64_t sampled_ms;
     int32_t partition_count;
@@ -170,10 +172,29 @@ static size_t measure_new(bool is_group, size_t id_size)
 static size_t measure(const struct entry *entry)
 {
     const struct group_state *group = entry->group;
-    return group == nullptr ? measure_new(false, 0) + (size_t)entry->writers.bytes
-                            : measure_new(true, strlen(group->id)) +
-                                  ((size_t)group->topic_count * sizeof *group->topics) +
-                                  ((size_t)group->stalls.count * sizeof *group->stalls.items);
+    if (group == nullptr) {
+        return measure_new(false, 0) + (size_t)entry->writers.bytes;
+    }
+    size_t bytes = measure_new(true, strlen(group->id)) +
+                   ((size_t)group->stalls.count * sizeof *group->stalls.items);
+    FOR_EACH(topic, group->topics, group->topic_count) {
+        bytes += sizeof *topic + (topic->name != nullptr ? strlen(topic->name) + MALLOC_BYTES : 0);
+    }
+    return bytes;
+}
+
+/* Forgets the topics whose last sample was before `from_ms`. */
+static void expire_read_topics(struct group_state *group, int64_t from_ms)
+{
+    int32_t kept = 0;
+    FOR_EACH(topic, group->topics, group->topic_count) {
+        if (topic->sampled_ms >= from_ms) {
+            group->topics[kept++] = *topic;
+        } else {
+            mem_free(topic->name);
+        }
+    }
+    group->topic_count = kept;
 }
 
 static void charge(struct activity_store *store, struct entry *entry, size_t bytes)
@@ -208,6 +229,7 @@ void activity_store_erase(struct activity_store *store, int32_t slot)
     struct entry **table = entry->group != nullptr ? &store->groups : &store->topics;
     HASH_DEL(*table, entry);
     if (entry->group != nullptr) {
+        expire_read_topics(entry->group, INT64_MAX);
         mem_free(entry->group->stalls.items);
         mem_free(entry->group->topics);
         mem_free(entry->group);
@@ -237,7 +259,7 @@ static void drop(struct activity_store *store, const struct entry *entry)
 }
 
 /* Returns false if a new record must be refused. */
-static bool make_room(struct activity_store *store, int64_t owner_id, size_t bytes)
+static bool evict_for(struct activity_store *store, int64_t owner_id, size_t bytes)
 {
     while (store->bytes + bytes > store->max_bytes ||
            HASH_COUNT(store->topics) + HASH_COUNT(store->groups) == SLOTS_MAX) {
@@ -300,7 +322,7 @@ static struct entry *add_entry(struct activity_store *store, const struct activi
         return nullptr;
     }
     int64_t complete_from_ms = store->dropped_until_ms;
-    if (!make_room(store, key->owner, measure_new(is_group, id_size))) {
+    if (!evict_for(store, key->owner, measure_new(is_group, id_size))) {
         return nullptr;
     }
     struct entry *entry = mem_zalloc(sizeof *entry + activity_points_bytes(is_group));
@@ -339,7 +361,9 @@ void activity_store_expire(struct activity_store *store, int32_t slot, int64_t n
     }
     topic_writers_expire(&entry->writers, from_ms);
     if (entry->group != nullptr) {
+        const struct activity_series_info *week = activity_series_info(ACTIVITY_LAG_WEEK);
         group_stalls_expire(&entry->group->stalls, from_ms);
+        expire_read_topics(entry->group, now_ms - (week->count * week->interval_ms));
     }
     if (measure(entry) != entry->bytes) {
         mark_changed(store, entry);
@@ -405,20 +429,29 @@ void activity_store_add_write(struct activity_store *store, const struct activit
 
 /* Groups. */
 
-static struct read_topic *read_topic_of(struct group_state *group, struct uuid id)
+static struct read_topic *find_read_topic(const struct group_state *group, struct wire_str name)
 {
-    struct read_topic *topic =
-        ARRAY_FIND(known, group->topics, group->topic_count, uuid_equal(&known->id, &id));
-    if (topic == nullptr && group->topic_count > ACTIVITY_NAMES_MAX) {
-        return &group->topics[ACTIVITY_NAMES_MAX];
+    int index = FIND_INDEX(i, group->topic_count, wire_str_is(name, group->topics[i].name));
+    return index >= 0 ? &group->topics[index] : nullptr;
+}
+
+static struct read_topic *read_topic_of(struct group_state *group, struct wire_str name)
+{
+    struct read_topic *topic = find_read_topic(group, name);
+    if (topic == nullptr &&
+        (group->topic_count >= ACTIVITY_NAMES_MAX || name.size > TOPIC_NAME_MAX_BYTES)) {
+        name = WIRE_STR_NULL;
+        topic = find_read_topic(group, name);
     }
     if (topic == nullptr) {
         group->topics =
             mem_realloc(group->topics, (size_t)(group->topic_count + 1) * sizeof *topic);
-        topic = &group->topics[group->topic_count];
-        *topic =
-            (struct read_topic){.id = group->topic_count < ACTIVITY_NAMES_MAX ? id : uuid_zero()};
-        group->topic_count++;
+        topic = &group->topics[group->topic_count++];
+        *topic = (struct read_topic){.name = name.size >= 0 ? mem_zalloc((size_t)name.size + 1)
+                                                            : nullptr};
+        if (name.size > 0) {
+            memcpy(topic->name, name.data, (size_t)name.size);
+        }
     }
     return topic;
 }
@@ -435,7 +468,7 @@ static int64_t measure_reads(struct group_state *group, const struct activity_gr
     FOR_EACH(position, sample->positions, sample->position_count) {
         if (id == nullptr || !uuid_equal(id, &position->topic_id)) {
             id = &position->topic_id;
-            const struct read_topic *topic = read_topic_of(group, *id);
+            const struct read_topic *topic = read_topic_of(group, position->topic);
             index = topic - group->topics;
         }
         sums[index].offset_sum += (uint64_t)position->offset;
@@ -452,7 +485,7 @@ static int64_t measure_reads(struct group_state *group, const struct activity_gr
                 MAX(reads, 0) + activity_clamp((int64_t)(sums[i].offset_sum - topic->offset_sum));
         }
         *topic =
-            (struct read_topic){topic->id, sums[i].offset_sum, now_ms, sums[i].partition_count};
+            (struct read_topic){topic->name, sums[i].offset_sum, now_ms, sums[i].partition_count};
     }
     return reads;
 }
@@ -541,6 +574,24 @@ void activity_store_add_gap(struct activity_store *store, struct activity_covera
     store->gaps[store->gap_count++] = gap;
 }
 
+void activity_store_mark_last_gap_lost(struct activity_store *store)
+{
+    if (store->gap_count > 0) {
+        store->gaps[store->gap_count - 1].is_stop = false;
+        store->changed_files |= 1U;
+    }
+}
+
+void activity_store_mark_topics_incomplete(struct activity_store *store, int64_t now_ms)
+{
+    store->dropped_until_ms = advance_clock(store, now_ms);
+    store->changed_files |= 1U;
+    HASH_FOREACH(entry, store->topics) {
+        entry->complete_from_ms = store->dropped_until_ms;
+        mark_changed(store, entry);
+    }
+}
+
 struct activity_coverage activity_store_coverage(const struct activity_store *store, int64_t now_ms)
 {
     return (struct activity_coverage){
@@ -577,10 +628,10 @@ static void describe_group(const struct group_state *group, int64_t now_ms, stru
         out->stalls.items[i] = group->stalls.items[i];
         out->stalls.items[i].is_ongoing &= group_stalls_is_ongoing(&group->stalls, now_ms);
     }
-    out->reads_more_topics = group->topic_count > ACTIVITY_NAMES_MAX;
-    ITEMS_NEW_EXACT(arena, out->read_topic_ids, MIN(group->topic_count, ACTIVITY_NAMES_MAX));
-    for (int32_t i = 0; i < out->read_topic_ids.count; i++) {
-        out->read_topic_ids.items[i] = group->topics[i].id;
+    ITEMS_NEW_EXACT(arena, out->read_topics, group->topic_count);
+    for (int32_t i = 0; i < group->topic_count; i++) {
+        out->read_topics.items[i] = (struct activity_record_read_topic){
+            wire_str(group->topics[i].name), group->topics[i].sampled_ms};
     }
 }
 
@@ -616,12 +667,9 @@ static void restore_group(struct group_state *group, const struct activity_recor
         ended.is_ongoing = false;
         group_stalls_push(&group->stalls, ended);
     }
-    FOR_EACH_ITEM(id, record->read_topic_ids) {
-        read_topic_of(group, *id);
-    }
-    for (uint8_t n = 1; record->reads_more_topics && group->topic_count <= ACTIVITY_NAMES_MAX;
-         n++) {
-        read_topic_of(group, (struct uuid){{n}}); /* No topic has such an id. */
+    FOR_EACH_ITEM(stored, record->read_topics) {
+        struct read_topic *topic = read_topic_of(group, stored->name);
+        topic->sampled_ms = MAX(topic->sampled_ms, activity_clamp(stored->sampled_ms));
     }
 }
 

@@ -45,6 +45,7 @@ struct activity_position {
     int64_t offset;             /* Committed; for a share group, as if it had finished in order. */
     int64_t end_offset;         /* The high watermark, read after `offset`, or -1 if unknown. */
     int64_t unmoved_ms;         /* For how long `offset` has had its value, or -1 if unknown. */
+    struct wire_str topic;
 };
 
 struct activity_group_sample {
@@ -67,6 +68,10 @@ bool activity_store_follows_group(const struct activity_store *store, const char
 
 /* Marks a period in which the store did not record, which must follow all earlier ones. */
 void activity_store_add_gap(struct activity_store *store, struct activity_coverage_gap gap);
+/* Marks that the broker has run, and acknowledged writes, during the last gap. */
+void activity_store_mark_last_gap_lost(struct activity_store *store);
+/* Marks that writes to any topic may be missing until now, because another broker's are gone. */
+void activity_store_mark_topics_incomplete(struct activity_store *store, int64_t now_ms);
 /* The gaps of the result are valid until the store changes. */
 struct activity_coverage activity_store_coverage(const struct activity_store *store,
                                                  int64_t now_ms);
@@ -84,7 +89,7 @@ bool activity_store_describe(const struct activity_store *store, int32_t slot, i
                              int64_t now_ms, struct arena *arena, struct activity_record *out);
 /* Erases the record of a slot, which may be -1, without marking anything as missing. */
 void activity_store_erase(struct activity_store *store, int32_t slot);
-/* Erases the slot's record if it has been idle for ACTIVITY_KEPT_MS, and else its old writers. */
+/* Erases the slot's record if it has been idle for ACTIVITY_KEPT_MS, and else its old parts. */
 void activity_store_expire(struct activity_store *store, int32_t slot, int64_t now_ms);
 
 /* The rest is for activity_file.c. File N has the slots from N * ACTIVITY_FILE_SLOTS on. */
@@ -96,7 +101,7 @@ bool activity_store_take_change(struct activity_store *store, int32_t file);
 void activity_store_set_saved(struct activity_store *store, int64_t until_ms, int64_t broker_epoch);
 /* Marks that records may be missing until the store's latest time. */
 void activity_store_mark_dropped(struct activity_store *store);
-/* Adds an untrusted record to a store that is being loaded, in the given file if there is room. */
+/* Adds an untrusted record to a store that is being loaded, in the given file if it fits. */
 void activity_store_restore(struct activity_store *store, const struct activity_record *record,
                             int32_t file);
 /* Takes now_ms, begins_ms, dropped_until_ms and the gaps, which are untrusted too. */

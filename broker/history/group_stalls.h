@@ -47,7 +47,7 @@ void group_stalls_add_sample(struct group_stalls *self, const struct activity_gr
                              bool has_advanced, int64_t now_ms);
 /* Returns false also if the samples have ended, as when another broker has become coordinator. */
 bool group_stalls_is_ongoing(const struct group_stalls *self, int64_t now_ms);
-/* Appends a stall. At ACTIVITY_STALLS_MAX, the least important one makes room. */
+/* Appends a stall. At ACTIVITY_STALLS_MAX, it replaces the least important one. */
 void group_stalls_push(struct group_stalls *self, struct activity_record_stall stall);
 /* Drops the stalls that ended before `from_ms`. */
 void group_stalls_expire(struct group_stalls *self, int64_t from_ms);

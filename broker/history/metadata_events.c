@@ -18,6 +18,7 @@ struct metadata_events {
     struct node_history *history;
     const bool *has_caught_up;
     struct uuid incarnation_id;
+    int64_t earlier_broker_epoch;
     struct pending_event *pending; /* Those of the current batch. */
     char lagging_topic[256];       /* Where the last search found a replica outside the ISR. */
 };
@@ -53,9 +54,24 @@ static void note(struct image_observer *observer, enum history_kind kind, int32_
     event_summary_add(&pending->summary, topic, partition, 1);
 }
 
+static void note_registration(struct image_observer *observer, const struct image_broker *broker)
+{
+    struct metadata_events *self = CONTAINER_OF(observer, struct metadata_events, observer);
+    if (broker != NULL && broker->id == self->history->node_id &&
+        !uuid_equal(&broker->incarnation_id, &self->incarnation_id)) {
+        self->earlier_broker_epoch = MAX(self->earlier_broker_epoch, broker->epoch);
+    }
+}
+
+int64_t metadata_events_earlier_broker_epoch(struct image_observer *observer)
+{
+    return CONTAINER_OF(observer, struct metadata_events, observer)->earlier_broker_epoch;
+}
+
 static void on_broker(struct image_observer *observer, const struct image_broker *before,
                       const struct image_broker *after)
 {
+    note_registration(observer, before);
     if (before->fenced != after->fenced) {
         note(observer, after->fenced ? HISTORY_BROKER_FENCED : HISTORY_BROKER_UNFENCED, after->id,
              NULL, -1);
@@ -210,6 +226,7 @@ static void on_batch_end(struct image_observer *observer, const struct image *im
 void metadata_events_on_snapshot(struct image_observer *observer, const struct image *image)
 {
     int32_t id = CONTAINER_OF(observer, struct metadata_events, observer)->history->node_id;
+    note_registration(observer, image_broker(image, id));
     FOR_EACH_IN_SET(scan, image, IMAGE_IN_ISR, id) {
         if (scan.partition->recovery == IMAGE_RECOVERING) {
             note(observer, HISTORY_UNCLEAN_ELECTION, id, scan.topic->name,
@@ -224,7 +241,7 @@ struct image_observer *metadata_events_new(struct node_history *history, const b
 {
     struct metadata_events *self =
         MEM_NEW(struct metadata_events, .history = history, .has_caught_up = has_caught_up,
-                .incarnation_id = incarnation_id);
+                .incarnation_id = incarnation_id, .earlier_broker_epoch = -1);
     self->observer = (struct image_observer){on_partition, on_broker, on_batch_end};
     return &self->observer;
 }

@@ -1,6 +1,7 @@
-/* Happy path: once a minute, a round visits each file. It drops the records of deleted and idle
- * objects, encodes the file in slices if it has changed, and replaces it on a worker. The round
- * pauses after each file, so a full store takes about four minutes.
+/* Happy path: once a minute, a round visits each file. It drops the records of idle objects, and
+ * of deleted topics that are not held. It encodes the file in slices if it has changed, and
+ * replaces it on a worker. The round pauses after each file, so a full store takes about four
+ * minutes.
  *
  * The store's clock counts elapsed time, so no jump of the wall clock erases or shifts the past.
  * The files have its difference from Unix time, from which the next start learns the downtime.
@@ -16,7 +17,7 @@
 
 #include "broker/history/activity_file.h"
 #include "broker/history/file.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/held_topics.h"
 
 enum {
     ROUND_MS = 60 * 1000,
@@ -39,7 +40,7 @@ struct node_activity {
     enum phase phase;
     struct activity_store *store;
     int64_t clock_offset_ms; /* The store's time minus the monotonic time. */
-    bool has_missed_writes;  /* They came before the store was loaded. */
+    bool has_missed_writes;  /* Since the files were saved, and before they were loaded. */
     /* While the files are kept unchanged: the Unix time from which they are too old. Otherwise 0.
      */
     int64_t held_until_ms;
@@ -86,6 +87,29 @@ void node_activity_add_write(struct node_activity *self, const struct activity_w
         activity_store_add_write(self->store, write, node_activity_now_ms(self));
     } else if (self != nullptr) {
         self->has_missed_writes = true;
+    }
+}
+
+/* A copy from Monday's clean stop, restored on Friday, would say that the broker has missed nothing
+ * for four days. Only the metadata shows that it has registered since. */
+void node_activity_note_earlier_run(struct node_activity *self, int64_t broker_epoch)
+{
+    if (self == nullptr || broker_epoch <= self->config.shutdown_epoch || self->has_missed_writes) {
+        return;
+    }
+    self->has_missed_writes = true;
+    if (self->store != nullptr) {
+        activity_store_mark_last_gap_lost(self->store);
+    }
+}
+
+/* That broker takes its share of the past with it. If it has led a topic's only partition for most
+ * of a week, the others' sum is near 0, and the usual rate would look like a surge. They do not
+ * know which topics it has led, so they mark all. */
+void node_activity_note_unregistration(struct node_activity *self)
+{
+    if (node_activity_store(self) != nullptr) {
+        activity_store_mark_topics_incomplete(self->store, node_activity_now_ms(self));
     }
 }
 
@@ -299,7 +323,8 @@ static void drop_old_records(struct node_activity *self, int64_t now_ms)
     for (int32_t slot = self->file * ACTIVITY_FILE_SLOTS; slot < end; slot++) {
         const struct uuid *topic_id = activity_store_topic_at(self->store, slot);
         if (topic_id != nullptr && *self->config.is_image_current &&
-            image_topic_by_id(self->config.image, topic_id) == nullptr) {
+            image_topic_by_id(self->config.image, topic_id) == nullptr &&
+            !held_topic_exists(self->config.image, topic_id)) {
             erase_slot(self, slot);
         } else {
             activity_store_expire(self->store, slot, now_ms);

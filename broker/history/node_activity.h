@@ -13,7 +13,8 @@ struct node_activity_config {
     size_t max_bytes;
     bool has_shutdown_file;
     int64_t shutdown_epoch; /* The broker epoch in that file. */
-    /* These must outlive the result. A topic is deleted if a current image lacks it. */
+    /* These must outlive the result. A topic is gone if a current image neither has nor holds it.
+     */
     const struct image *image;
     const bool *is_image_current;
 };
@@ -32,6 +33,10 @@ struct activity_store *node_activity_store(const struct node_activity *self);
 /* Returns the time on the store's clock. The store must exist. */
 int64_t node_activity_now_ms(const struct node_activity *self);
 void node_activity_add_write(struct node_activity *self, const struct activity_write *write);
+/* Notes that the metadata has an earlier run of this broker with that epoch, which may be -1. */
+void node_activity_note_earlier_run(struct node_activity *self, int64_t broker_epoch);
+/* Notes that a broker has just been unregistered. */
+void node_activity_note_unregistration(struct node_activity *self);
 
 enum activity_erasure { ACTIVITY_ERASED, ACTIVITY_ERASING, ACTIVITY_ERASURE_FAILS };
 

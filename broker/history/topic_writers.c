@@ -62,8 +62,8 @@ static bool is_writer_of(const struct topic_writer *writer, const struct activit
            strncmp(writer->names, write->user, COMPARED_BYTES) == 0;
 }
 
-/* Returns true if there is room for the writer of `records`. */
-static bool make_room(struct topic_writers *self, int64_t records)
+/* Returns true if the writer of `records` gets a place, which may have been the lightest one's. */
+static bool admit_writer(struct topic_writers *self, int64_t records)
 {
     if (self->count < ACTIVITY_WRITERS_MAX) {
         return true;
@@ -88,7 +88,7 @@ void topic_writers_add(struct topic_writers *self, const struct activity_write *
                        int64_t now_ms)
 {
     int index = FIND_INDEX(i, self->count, is_writer_of(self->items[i], write));
-    if (index < 0 && !make_room(self, write->records)) {
+    if (index < 0 && !admit_writer(self, write->records)) {
         return;
     }
     struct topic_writer *writer = index >= 0 ? self->items[index] : nullptr;

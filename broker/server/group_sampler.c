@@ -114,14 +114,19 @@ static void add_group(struct group_sampler *self, const struct group_positions *
                                        .rebalance_count = from->rebalance_count,
                                        .positions = group->positions,
                                        .position_count = from->partitions.count};
+    struct wire_str topic = {};
     for (size_t i = 0; i < count; i++) {
         const struct read_position *position = &from->partitions.items[i];
+        if (i == 0 || position->topic != position[-1].topic) {
+            topic = wire_str(arena_strdup(&self->arena, position->topic->name));
+        }
         group->positions[i] =
             (struct activity_position){.topic_id = position->topic->id,
                                        .partition = position->partition,
                                        .commit_interval_ms = position->commit_interval_ms,
                                        .offset = position->offset,
-                                       .unmoved_ms = position->unmoved_ms};
+                                       .unmoved_ms = position->unmoved_ms,
+                                       .topic = topic};
         group->ends[i] =
             watermarks_request(&self->watermarks, position->topic, position->partition);
     }
@@ -146,7 +151,7 @@ static int64_t list_group(struct group_sampler *self)
     if (self->is_scan_over || self->position_count >= BATCH_POSITIONS) {
         self->stage = STAGE_WATERMARKS;
     }
-    return 1 + group.member_count + group.partitions.count;
+    return 1 + group.member_count + MAX(group.partitions.count, group.offset_count);
 }
 
 static void begin_batch(struct group_sampler *self)

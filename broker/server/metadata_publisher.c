@@ -10,6 +10,7 @@
 
 #include "broker/api/metadata_cache.h"
 #include "broker/history/metadata_events.h"
+#include "broker/history/node_activity.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/image.h"
 #include "broker/metrics/counters.h"
@@ -318,6 +319,17 @@ void metadata_publisher_finish_start(struct broker *broker)
     }
 }
 
+/* An unregistration that a start replays has been marked by the brokers that were running. */
+static void mark_missing_activity(struct broker *broker, const struct image_delta *changes)
+{
+    node_activity_note_earlier_run(broker->api.activity,
+                                   metadata_events_earlier_broker_epoch(broker->metadata_events));
+    if (broker->publishing && ARRAY_ANY(id, changes->brokers, changes->broker_count,
+                                        image_broker(broker->image, *id) == NULL)) {
+        node_activity_note_unregistration(broker->api.activity);
+    }
+}
+
 static void finish_publication(struct publication *p, enum outcome outcome)
 {
     struct broker *broker = p->broker;
@@ -336,6 +348,7 @@ static void finish_publication(struct publication *p, enum outcome outcome)
             link_probes_update(broker);
         }
         failure_detector_update(broker);
+        mark_missing_activity(broker, &p->changes);
         previous_release_update(broker);
         clock_check_update(broker);
         log_position_report_on_metadata(broker, &p->changes);

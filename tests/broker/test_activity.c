@@ -3,10 +3,12 @@
 #include "broker/history/activity_file.h"
 #include "broker/history/node_activity.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/messages/alter_deleted_topic.h"
 #include "common/wire/messages/create_acls.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "common/wire/messages/offset_commit.h"
 #include "common/wire/messages/share_group_heartbeat.h"
+#include "common/wire/messages/unregister_broker.h"
 #include "common/wire/statistics.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/support/test_main.h"
@@ -217,7 +219,8 @@ static bool file_has(const struct one_broker *b, struct uuid id)
 
 static void test_deleted_topic_leaves_no_past(UNUSED void **state)
 {
-    struct three_brokers *t = three_brokers_new(6, ONE_BROKER);
+    struct three_brokers *t = three_brokers_new_with(
+        6, ONE_BROKER, (const char *[]){"deleted.topic.retention.ms=0", nullptr});
     struct one_broker *b = brokers_get(t, 1);
     struct uuid id = brokers_create_topic(t, "t");
     brokers_produce(t, "t", 2);
@@ -228,6 +231,74 @@ static void test_deleted_topic_leaves_no_past(UNUSED void **state)
     assert_int_equal(count_records(t, brokers_create_topic(t, "t")), 0);
     brokers_run(t, MINUTE_MS);
     assert_false(file_has(b, id));
+    three_brokers_free(t);
+}
+
+static void test_undeleted_topic_has_its_past(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new_with(
+        8, ONE_BROKER, (const char *[]){"deleted.topic.retention.ms=86400000", nullptr});
+    struct uuid id = brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 2);
+    brokers_delete_topic(t, "t");
+    brokers_run(t, MINUTE_MS + 1000);
+    assert_int_equal(count_records(t, id), 0);
+    call_as(brokers_get(t, 1), nullptr, WIRE_ALTER_DELETED_TOPIC, 0,
+            &(struct alter_deleted_topic_request){.topic_id = id});
+    assert_int_equal(count_records(t, id), 2);
+    three_brokers_free(t);
+}
+
+static void copy_file(void *node, const char *path, const uint8_t *data, size_t size)
+{
+    char *dir = arena_strdup(&arena, path);
+    for (char *slash = strchr(dir + 1, '/'); slash != nullptr; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        if (!sim_disk_exists(node, dir)) {
+            sim_disk_mkdir(node, dir);
+        }
+        *slash = '/';
+    }
+    sim_disk_put(node, path, data, size);
+}
+
+static void test_restored_copy_of_a_clean_stop_is_no_stop(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(9, THREE_BROKERS);
+    struct one_broker *b = brokers_get(t, 3);
+    brokers_stop(t, 3);
+    sim_disk_walk(b->node, "/data", copy_file, t->client);
+    brokers_start(t, 3);
+    assert_true(last_gap(b).is_stop);
+    brokers_stop(t, 3);
+    sim_disk_remove(b->node, "/data/a");
+    sim_disk_remove(b->node, "/data/b");
+    sim_disk_walk(t->client, "/data", copy_file, b->node);
+    brokers_start(t, 3);
+    assert_int_equal(ask_as(b, nullptr, nullptr, nullptr).coverage.gaps.count, 1);
+    assert_false(last_gap(b).is_stop);
+    three_brokers_free(t);
+}
+
+static void test_unregistered_broker_makes_the_past_incomplete_once(UNUSED void **state)
+{
+    struct three_brokers *t = three_brokers_new(10, THREE_BROKERS);
+    struct uuid id = brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 1);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t retired = (leader % THREE_BROKERS) + 1;
+    struct one_broker *b = brokers_get(t, leader);
+    brokers_stop(t, retired);
+    assert_int_equal(ask_as(b, nullptr, &id, nullptr).record.complete_from_ms, 0);
+    call_as(b, nullptr, WIRE_UNREGISTER_BROKER, 0,
+            &(struct unregister_broker_request){.broker_id = retired});
+    brokers_run(t, 1000);
+    struct answer marked = ask_as(b, nullptr, &id, nullptr);
+    assert_true(marked.record.complete_from_ms > marked.record.active_ms);
+    assert_int_equal(marked.coverage.dropped_until_ms, marked.record.complete_from_ms);
+    restart(t, leader);
+    assert_int_equal(ask_as(b, nullptr, &id, nullptr).record.complete_from_ms,
+                     marked.record.complete_from_ms);
     three_brokers_free(t);
 }
 
@@ -347,10 +418,10 @@ static void test_share_group_was_stuck(UNUSED void **state)
     share_fixture_free(f);
 }
 
-static void allow_bob(struct one_broker *b, int8_t type, const char *name)
+static void allow_user(struct one_broker *b, const char *principal, int8_t type, const char *name)
 {
     struct create_acls_request_creation acl = {
-        type,          wire_str(name), ACL_LITERAL, wire_str("User:bob"),
+        type,          wire_str(name), ACL_LITERAL, wire_str(principal),
         wire_str("*"), ACL_DESCRIBE,   ACL_ALLOW};
     call_as(b, nullptr, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
 }
@@ -367,22 +438,27 @@ static void test_past_obeys_acls(UNUSED void **state)
     assert_int_equal(ask_as(b, "bob", nullptr, nullptr).record.active_ms, 0);
     assert_int_equal(ask_as(b, "bob", &id, nullptr).record.active_ms, 0);
     assert_false(ask_as(b, "bob", nullptr, "g").is_hidden);
-    allow_bob(b, ACL_GROUP, "g");
+    allow_user(b, "User:bob", ACL_GROUP, "g");
     assert_true(ask_as(b, "bob", nullptr, "g").is_hidden);
     assert_int_equal(ask_as(b, "bob", nullptr, "g").record.active_ms, 0);
-    allow_bob(b, ACL_TOPIC, "t");
+    allow_user(b, "User:bob", ACL_TOPIC, "t");
     struct activity_record group = ask_as(b, "bob", nullptr, "g").record;
     assert_int_equal(total_of(&group, ACTIVITY_LAG_DAY), 1);
     assert_int_equal(group.owner, 0);
     struct activity_record topic = ask_as(b, "bob", nullptr, nullptr).record;
     assert_int_equal(total_of(&topic, ACTIVITY_RECORDS_DAY), 6);
     assert_int_equal(topic.writers.count, 0);
-    allow_bob(b, ACL_CLUSTER, ACL_CLUSTER_NAME.data);
+    allow_user(b, "User:bob", ACL_CLUSTER, ACL_CLUSTER_NAME.data);
     topic = ask_as(b, "bob", &id, nullptr).record;
     assert_int_equal(topic.writers.count, 1);
     FOR_EACH_ITEM(writer, topic.writers) {
         assert_true(wire_str_is(writer->client_id, "test"));
     }
+    /* A deleted topic's traffic stays in the group's series. */
+    brokers_delete_topic(f->cluster, "t");
+    allow_user(b, "User:eve", ACL_GROUP, "g");
+    assert_true(ask_as(b, "eve", nullptr, "g").is_hidden);
+    assert_int_not_equal(ask_as(b, "bob", nullptr, "g").record.active_ms, 0);
     txn_fixture_free(f);
 }
 
@@ -395,6 +471,9 @@ TEST_MAIN()
         cmocka_unit_test(test_damaged_file_does_not_stop_the_node),
         cmocka_unit_test(test_clock_jumps_neither_erase_nor_age_the_past),
         cmocka_unit_test(test_deleted_topic_leaves_no_past),
+        cmocka_unit_test(test_undeleted_topic_has_its_past),
+        cmocka_unit_test(test_restored_copy_of_a_clean_stop_is_no_stop),
+        cmocka_unit_test(test_unregistered_broker_makes_the_past_incomplete_once),
         cmocka_unit_test(test_retry_counts_once),
         SLOW_TEST(cmocka_unit_test(test_lag_follows_the_coordinator)),
         cmocka_unit_test(test_share_group_was_stuck),

@@ -21,23 +21,21 @@ struct past_listing {
     struct wire_out records;
 };
 
-/* A deleted topic has no name to authorize. */
-static bool may_describe_topic(const struct request *request, const struct uuid *id,
-                               bool if_deleted)
+/* A deleted topic is not listed, although its record stays while the topic is held. */
+static bool may_describe_topic(const struct request *request, const struct uuid *id)
 {
     const struct image_topic *topic = image_topic_by_id(request->api->image, id);
-    return topic != nullptr
-               ? api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))
-               : if_deleted;
+    return topic != nullptr &&
+           api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name));
 }
 
 static bool may_describe_topics_of(const struct request *request,
                                    const struct activity_record *record)
 {
-    bool is_allowed = ARRAY_ALL(id, record->read_topic_ids.items, record->read_topic_ids.count,
-                                may_describe_topic(request, id, true));
-    return is_allowed &&
-           (!record->reads_more_topics || api_is_allowed_on_all(request, ACL_DESCRIBE, ACL_TOPIC));
+    return ARRAY_ALL(topic, record->read_topics.items, record->read_topics.count,
+                     topic->name.size >= 0
+                         ? api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic->name)
+                         : api_is_allowed_on_all(request, ACL_DESCRIBE, ACL_TOPIC));
 }
 
 static bool is_listed(struct request *request, const struct activity_record *record, int64_t now_ms)
@@ -45,7 +43,7 @@ static bool is_listed(struct request *request, const struct activity_record *rec
     struct past_listing *listing = request->state;
     if (record->group_id.size == 0) {
         return (listing->is_by_name || now_ms - record->active_ms < ACTIVITY_DAY_MS) &&
-               may_describe_topic(request, &record->topic_id, false);
+               may_describe_topic(request, &record->topic_id);
     }
     if ((!listing->is_by_name && record->stalls.count == 0) ||
         !api_is_allowed(request, ACL_DESCRIBE, ACL_GROUP, record->group_id)) {
@@ -72,8 +70,7 @@ static void add_record(struct request *request, int32_t slot)
         return;
     }
     record.owner = 0;
-    record.read_topic_ids.count = 0;
-    record.reads_more_topics = false;
+    record.read_topics.count = 0;
     record.writers.count = listing->may_describe_cluster ? record.writers.count : 0;
     enum err error = wire_encode(&wire_activity_record, 0, &record, &listing->records);
     ASSERT(error == ERR_NONE); /* The store limits its strings. */

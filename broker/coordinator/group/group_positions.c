@@ -63,6 +63,7 @@ static void add_committed_topics(const struct group *group, const struct group_p
                     group->type->list_subscriptions(group, &subscribed);
     int64_t since_ms = env_timestamp_ms(group->shard->service->env) - ACTIVITY_DAY_MS;
     FOR_EACH(topic, all->topics, all->count) {
+        out->offset_count += (*topic)->count;
         if (is_known ? string_set_contains(&subscribed, wire_str((*topic)->name))
                      : has_commit_since(*topic, since_ms)) {
             add_offsets(group, *topic, arena, out);

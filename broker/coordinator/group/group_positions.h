@@ -21,6 +21,7 @@ struct group_positions {
     int32_t member_count;
     int64_t loaded_run_ms; /* For how long the log shows members without a break, or 0. */
     int64_t rebalance_count;
+    int64_t offset_count; /* All that it has committed, which the listing may have examined. */
     struct {
         struct read_position *items; /* Sorted by topic; none if the group is idle. */
         int32_t count;

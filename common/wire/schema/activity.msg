@@ -48,6 +48,7 @@ data activity_record versions 0 flexible 0- key 20061
     offset int64 0-
     peak_lag int64 0-  # Of that partition.
     rebalance_count int32 0-
-  # Only in files: the topics that a group's series include. Beyond ACTIVITY_NAMES_MAX, they are not listed.
-  read_topic_ids []uuid 0-
-  reads_more_topics bool 0-
+  # Only in files: the topics that a group's series include. They have names, so that ACLs still apply after a deletion.
+  read_topics []read_topic 0-
+    name string 0- null 0-  # Null stands for all beyond ACTIVITY_NAMES_MAX.
+    sampled_ms int64 0-  # The last sample that had the topic.

@@ -2,8 +2,9 @@
  *
  *   write_full_activity METADATA_DIR <NAMES
  *
- * Each line of NAMES is a topic id and the name of a group. Every interval of eight days gets a
- * value. The program prints the store's size, and the CPU time that recording a batch takes. */
+ * Each line of NAMES is a topic's id and its name, which is also that of its group. Every interval
+ * of eight days gets a value. The program prints the store's size, and the CPU time that recording
+ * a batch takes. */
 #include <time.h>
 
 #include "broker/history/activity_file.h"
@@ -13,7 +14,7 @@ enum { HOUR_MS = 3600 * 1000, TEN_MINUTES_MS = 600 * 1000, TEN_SECONDS_MS = 10 *
 
 static struct {
     struct uuid topic_id;
-    char group[NAME_BYTES];
+    char name[NAME_BYTES];
 } pairs[OBJECTS_MAX];
 static int pair_count;
 
@@ -27,8 +28,8 @@ static int64_t read_clock_ns(clockid_t clock)
 static void write_topics(struct activity_store *store, int64_t at_ms)
 {
     FOR_EACH(pair, pairs, pair_count) {
-        struct activity_write write = {pair->topic_id, 5000,        500000,     1,
-                                       "User:orders",  "10.0.3.17", pair->group};
+        struct activity_write write = {pair->topic_id, 5000,        500000,    1,
+                                       "User:orders",  "10.0.3.17", pair->name};
         activity_store_add_write(store, &write, at_ms);
     }
 }
@@ -37,8 +38,9 @@ static void sample_groups(struct activity_store *store, int64_t at_ms)
 {
     FOR_EACH(pair, pairs, pair_count) {
         struct activity_position position = {pair->topic_id, .offset = at_ms,
-                                             .end_offset = at_ms + 9};
-        struct activity_group_sample sample = {pair->group, .owner = 1, .member_count = 1,
+                                             .end_offset = at_ms + 9,
+                                             .topic = wire_str(pair->name)};
+        struct activity_group_sample sample = {pair->name, .owner = 1, .member_count = 1,
                                                .positions = &position, .position_count = 1};
         activity_store_add_sample(store, &sample, at_ms);
     }
@@ -63,7 +65,7 @@ static bool save(const struct activity_store *store, const char *dir, int32_t fi
 int main(int argc, char **argv)
 {
     char id[NAME_BYTES];
-    while (pair_count < OBJECTS_MAX && scanf("%63s %63s", id, pairs[pair_count].group) == 2 &&
+    while (pair_count < OBJECTS_MAX && scanf("%63s %63s", id, pairs[pair_count].name) == 2 &&
            uuid_parse(id, &pairs[pair_count].topic_id)) {
         pair_count++;
     }

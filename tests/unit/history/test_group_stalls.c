@@ -134,11 +134,52 @@ static void test_consumer_of_an_idle_topic_costs_nothing(UNUSED void **state)
     activity_store_free(store);
 }
 
+/* Returns how many topics the group's record has after a day on which it reads only `topic`. */
+static int32_t read_for_a_day(struct activity_store *store, const char *topic, int day)
+{
+    int64_t now_ms = START_MS + ((int64_t)day * ACTIVITY_DAY_MS);
+    struct activity_position position = {uuid_from_number(1), .topic = wire_str(topic)};
+    struct activity_group_sample sample = {"g", .positions = &position, .position_count = 1};
+    for (int i = 0; i < 2; i++) {
+        position.end_offset = ++position.offset;
+        activity_store_add_sample(store, &sample, now_ms + ((int64_t)i * ACTIVITY_SAMPLE_MS));
+    }
+    activity_store_expire(store, 0, now_ms + ACTIVITY_SAMPLE_MS);
+    LOCAL_ARENA(arena);
+    struct activity_record record = {};
+    assert_true(activity_store_describe(store, 0, 0, now_ms, &arena, &record));
+    return record.read_topics.count;
+}
+
+/* Otherwise it would hide the group's past for ever from a user who may not describe the topic. */
+static void test_former_topic_is_forgotten_with_its_points(UNUSED void **state)
+{
+    struct activity_store *store = activity_store_new(1 << 20, START_MS);
+    assert_int_equal(read_for_a_day(store, "old", 0), 1);
+    for (int day = 1; day <= 9; day++) {
+        assert_int_equal(read_for_a_day(store, "new", day), day <= 8 ? 2 : 1);
+    }
+    activity_store_free(store);
+}
+
+static void test_topics_beyond_the_limit_share_one_entry(UNUSED void **state)
+{
+    struct activity_store *store = activity_store_new(1 << 20, START_MS);
+    for (int count = 1; count <= 2 * ACTIVITY_NAMES_MAX; count++) {
+        char name[16];
+        snprintf(name, sizeof name, "t%d", count);
+        assert_int_equal(read_for_a_day(store, name, 0), MIN(count, ACTIVITY_NAMES_MAX + 1));
+    }
+    activity_store_free(store);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_stories),
         cmocka_unit_test(test_consumer_of_an_idle_topic_costs_nothing),
+        cmocka_unit_test(test_former_topic_is_forgotten_with_its_points),
+        cmocka_unit_test(test_topics_beyond_the_limit_share_one_entry),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
