@@ -47,8 +47,8 @@ def numbered(name, *bounds):
 class StoredNode(Broker):
     """Runs on `folder`/data. With a key prefix, its object store is `folder`/store."""
 
-    def __init__(self, folder, *settings, prefix=None):
-        super().__init__(*SETTINGS, *settings, data_dir=str(folder / 'data'))
+    def __init__(self, folder, *settings, prefix=None, own_clock=False):
+        super().__init__(*SETTINGS, *settings, own_clock=own_clock, data_dir=str(folder / 'data'))
         self.home = Path(self.root)  # The console's working directory, and that of its own files.
         self.sasl_address = f'127.0.0.1:{free_ports(1)[0]}'
         listeners = f'PLAINTEXT://{self.address},SASL_PLAINTEXT://{self.sasl_address}'

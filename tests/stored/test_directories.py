@@ -4,6 +4,8 @@ Source: each archive's contents.json lists what its release could store, and wri
 """
 
 import json
+import re
+import time
 
 import pytest
 
@@ -67,6 +69,30 @@ def check_note(node):
     assert 'remembered' in node.run('note list')
 
 
+def check_mute(node):
+    assert [row['object_name'] for row in node.rows('note list') if row['kind'] == 'mute'] == ['billing']
+
+
+def check_shared_change(node):
+    """This console has no journal, so the plan comes from the cluster."""
+    (change,) = (row['id'] for row in node.rows('change list') if row['action'] == 'Alter configs of topic altered')
+    node.run(f'change undo {change} --confirm altered')
+    assert node.config(2, 'altered')['max.message.bytes'] == '11111'
+
+
+def check_past(archive, folder):
+    """A broker forgets after eight days, so this node starts 50 minutes after the archive was written."""
+    unpack(archive, folder)
+    node = StoredNode(folder, prefix='old/', own_clock=True)
+    node.clock.set_offset((folder / 'contents.json').stat().st_mtime + 3000 - time.time())
+    node.start()
+    check_offsets(node)
+    topic = node.rows('topic describe --flow plain')['past']
+    assert topic['total_records'] == 12
+    assert [(writer['client_id'], writer['records']) for writer in topic['writers']] == [('tests', 12)]
+    assert re.search(r'peak lag (>=)?10 ', node.run('group describe recovered'))
+
+
 def check_backup(node):
     node.run('backup restore backed --as copy remote.backup.target.ms=-1')
     assert node.values('copy') == numbered('backed', 12)
@@ -86,6 +112,8 @@ CHECKS = {
     'policy': check_policy,
     'block': check_block,
     'note': check_note,
+    'mute': check_mute,
+    'shared change': check_shared_change,
     'backup': check_backup,
 }
 
@@ -100,5 +128,7 @@ def test_a_directory_opens_whole(archive, tmp_path):
     assert 'is malformed' not in node.log()
     node.kill9()  # The second start reads what the first has converted.
     node.start()
-    for name in sorted({'journal', *contents}):
+    for name in sorted({'journal', *contents} - {'past'}):
         CHECKS[name](node)
+    if 'past' in contents:
+        check_past(archive, tmp_path / 'past')

@@ -70,7 +70,6 @@ def store_topics(node):
         assert conn.delete_records('plain', 0, 2) == 0
         assert conn.set_broker_config('1', 'log.cleaner.io.max.bytes.per.second', '7654321') == 0
     node.commit('billing', 'plain', 7)
-    node.run('note add topic=plain remembered')
 
     node.run('topic create compact 1 1 cleanup.policy=compact min.cleanable.dirty.ratio=0 segment.ms=1')
     for number in range(12):
@@ -86,6 +85,21 @@ def store_topics(node):
     node.run('topic create held 1 1')
     node.produce('held', numbered('held', 3))
     node.run('topic delete held --confirm held')
+
+
+def store_shared_entries(node):
+    node.run('note add topic=plain remembered')
+    node.run('group mute billing')
+    node.run('topic create altered 1 1 max.message.bytes=11111')
+    node.run('topic alter altered max.message.bytes=22222')
+
+
+def store_past(node, folder):
+    """A broker samples a group every 30 seconds, and saves its past every minute."""
+    node.commit('recovered', 'plain', 2)
+    file = folder / 'data/.barnabas-activity-0'
+    wait_for('the save of the past', lambda: file.exists() and b'recovered' in file.read_bytes(), 180)
+    node.commit('recovered', 'plain', 12)
 
 
 def store_security(node):
@@ -120,8 +134,10 @@ def write_directory(folder, crashes):
     (folder / 'store').mkdir()
     node = Writer(folder, *QUICK_TASKS, prefix='old/').start()
     store_topics(node)
+    store_shared_entries(node)
     store_security(node)
     store_objects(node, folder)
+    store_past(node, folder)
     node.run('topic create recent 1 1')
     node.produce('recent', numbered('recent', 3))
     if crashes:
@@ -129,7 +145,7 @@ def write_directory(folder, crashes):
         drop_unsynced_batches(folder / f'data/recent-0/{0:020}.log')
     else:
         assert node.stop() == 0
-    (folder / 'contents.json').write_text(json.dumps(list(CHECKS)))
+    (folder / 'contents.json').write_text(json.dumps([*CHECKS, 'past']))
 
 
 def interrupt_copy(node, target):
