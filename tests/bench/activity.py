@@ -5,7 +5,10 @@ coordinates all groups, so it asks node 2 for the other high watermarks. It gets
 was always active.
 
 Its CPU time is measured for SECONDS (300) before it has groups or a past, and again with both. Meanwhile every topic
-gets a record each 30 seconds. The difference includes the samples of all groups and the saves of all files.
+gets a record each 30 seconds. The difference includes the samples of all groups and the saves of all files. Recording
+cannot be turned off, so both runs record the batches; the time for one batch is printed separately.
+
+So little traffic does not fill the buffers of recent samples, so their limit is added to the measured memory.
 """
 
 import contextlib
@@ -24,6 +27,10 @@ PARTITIONS = 10
 CHUNK = 100
 ROUND_S = 30
 RECORD = batch(1, 100)
+# The recent samples, as in broker/memory/README.md.
+SAMPLE_BUFFER_BYTES = 10 << 20
+SAMPLE_BYTES_PER_REPLICA = 48
+SAMPLE_BYTES_PER_OFFSET = 16
 
 
 def chunks(names):
@@ -54,7 +61,7 @@ def write(conn, names):
 def commit(conn, name):
     offsets = [{'PartitionIndex': index, 'CommittedOffset': 0} for index in range(PARTITIONS)]
     topics = [{'Name': name, 'Partitions': offsets}]
-    response = conn.call('OffsetCommit', 8, GroupId='group-' + name, GenerationIdOrMemberEpoch=-1, Topics=topics)
+    response = conn.call('OffsetCommit', 8, GroupId=name, GenerationIdOrMemberEpoch=-1, Topics=topics)
     return response['Topics'][0]['Partitions'][0]['ErrorCode'] == 0
 
 
@@ -89,7 +96,7 @@ def main(topic_count=10000, seconds=300):
             assert all(commit(conn, name) for name in names)
         topics = cluster.console('topic list')
         pairs = ''.join(
-            f'{topic["topic_id"]} group-{topic["topic"]}\n' for topic in topics if topic['topic'].startswith('orders')
+            f'{topic["topic_id"]} {topic["topic"]}\n' for topic in topics if topic['topic'].startswith('orders')
         )
 
         node.stop(600)
@@ -105,7 +112,10 @@ def main(topic_count=10000, seconds=300):
 
         disk_mib = sum(file.stat().st_size for file in Path(node.data).glob('.barnabas-activity-*')) / 2**20
         print(f'CPU time: {busy_percent - idle_percent:.2f} % of a core, in addition to {idle_percent:.2f} %')
-        print(f'Memory: {full_mib - empty_mib:.1f} MiB; disk: {disk_mib:.1f} MiB')
+        sample_bytes = (SAMPLE_BYTES_PER_REPLICA + SAMPLE_BYTES_PER_OFFSET) * topic_count * PARTITIONS
+        past_mib, samples_mib = full_mib - empty_mib, (SAMPLE_BUFFER_BYTES + sample_bytes) / 2**20
+        print(f'Memory: {past_mib:.1f} MiB, and at most {past_mib + samples_mib:.1f} MiB with the recent samples')
+        print(f'Disk: {disk_mib:.1f} MiB')
 
 
 if __name__ == '__main__':
