@@ -8,6 +8,7 @@
 struct counted_write {
     int64_t at_ms; /* On the store's clock. */
     int64_t records;
+    int64_t sim_us;
 };
 
 /* What one broker has counted of one topic. */
@@ -105,8 +106,7 @@ static void check_ledger(const struct server *server, const char *name, const st
     ledger->count = kept;
     int64_t stored = count_stored(node_activity_store(activity), id, now_ms);
     bool lacks_some = stored < required - (required >= 2048 ? required / ROUNDING_DIVISOR : 0);
-    if (stored > ledger->total ||
-        (lacks_some && !exempt(EXEMPT_ACTIVITY_OF_OLD_DISK, server->simulation->has_old_disks))) {
+    if (stored > ledger->total || lacks_some) {
         report_violation(&server->simulation->status,
                          "server %d remembers %" PRId64 " records of %s, but has counted %" PRId64
                          ", and %" PRId64 " outside its gaps",
@@ -125,6 +125,21 @@ void activity_check(struct activity_checker *checker, const struct server *serve
     for (int i = 0; i < checker->run->topic_count; i++) {
         struct counted_topic *topic = &checker->topics[i];
         check_ledger(server, checker->run->topics[i].name, &topic->id, &topic->ledgers[index]);
+    }
+}
+
+void activity_excuse_restore(const struct server *server, int64_t copied_us)
+{
+    LIST_FOREACH_ENTRY(checker, &checkers, struct activity_checker, node) {
+        FOR_EACH_MUTABLE(topic, checker->topics,
+                         checker->run == server->simulation ? TOPICS_MAX : 0) {
+            struct ledger *ledger = &topic->ledgers[server - checker->run->servers];
+            while (ledger->count > 0 &&
+                   exempt(EXEMPT_ACTIVITY_OF_OLD_DISK,
+                          ledger->writes[ledger->count - 1].sim_us >= copied_us)) {
+                ledger->count--;
+            }
+        }
     }
 }
 
@@ -171,8 +186,8 @@ static void note_write(struct activity_checker *checker, const struct server *se
     const struct node_activity *activity = server->broker->api.activity;
     ledger->total += write->records;
     if (node_activity_store(activity) != nullptr) {
-        *MEM_PUSH(ledger->writes, ledger->count, ledger->capacity) =
-            (struct counted_write){node_activity_now_ms(activity), write->records};
+        *MEM_PUSH(ledger->writes, ledger->count, ledger->capacity) = (struct counted_write){
+            node_activity_now_ms(activity), write->records, sim_now_us(run->sim)};
     }
     check_total(topic, &run->topics[index], server);
 }

@@ -14,8 +14,10 @@
 #include <string.h>
 
 #include "broker/log/format/journal_file.h"
+#include "broker/log/state/log_dir.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/activity.h"
 
 enum { POLL_MS = 50, SAFE_ATTEMPTS = 200, COPY_GAP_MAX_MS = 2000, COPY_AGE_MAX_MS = 3000 };
 enum { CLEAN_STOP_PERCENT = 20, NEWEST_JOURNAL_PERCENT = 30, DAMAGED_JOURNAL_PERCENT = 30 };
@@ -32,6 +34,7 @@ struct old_disks {
     size_t capacity;
     int attempts_left;
     uint64_t wipes_at_copy;
+    int64_t copied_us;
 };
 
 static const char *const log_dirs[] = {SERVER_METADATA_DIR, "/data/b"};
@@ -119,6 +122,12 @@ static void restore(struct simulation *run)
     if (run->stats->faults[FAULT_WIPE] != self->wipes_at_copy) {
         down = ALONE;
     }
+    /* The copy of a stopped broker learns of its later runs only once it has the metadata. After a
+     * wipe, the broker's store has had another clock. */
+    if (faults_old_disks_has_file(run, DIR_CLEAN_FILE) ||
+        run->stats->faults[FAULT_WIPE] != self->wipes_at_copy) {
+        activity_excuse_restore(self->server, self->copied_us);
+    }
     sim_note(run->sim, "restoring server %d from a copy", self->server->id);
     run->stats->old_disks++;
     /* The restarted broker must register, which commits at least one more record. */
@@ -193,6 +202,7 @@ static void take_copy(void *ctx)
         return;
     }
     self->wipes_at_copy = run->stats->faults[FAULT_WIPE];
+    self->copied_us = sim_now_us(run->sim);
     sim_note(run->sim, "copying the disks of server %d", self->server->id);
     for (size_t i = 0; i < sizeof log_dirs / sizeof log_dirs[0]; i++) {
         sim_disk_walk(self->server->node, log_dirs[i], copy_file, self);
