@@ -209,6 +209,7 @@ static void test_a_change_needs_its_rights(UNUSED void **state)
             ACL_TOPIC, wire_str(i < 1000 ? "t-with-a-long-name" : "secret"), 1 << ACL_ALTER};
     }
     assert_int_equal(send_request(bob, wide), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    assert_string_equal(refusal, "the change needs Alter on Topic:secret");
     assert_int_equal(send_request(ann, wide), KAFKA_NONE);
     assert_int_equal(send_request(bob, new_update("wide", true)), KAFKA_TOPIC_AUTHORIZATION_FAILED);
     assert_int_equal(delete_entry(bob, "wide"), KAFKA_TOPIC_AUTHORIZATION_FAILED);

@@ -20,8 +20,19 @@ static bool is_allowed(const struct api_call *call, enum acl_operation operation
 
 static const struct stored_shared_part_object cluster = {.resource_type = ACL_CLUSTER};
 
+static const char *describe_object(const struct stored_shared_part_object *object, bool is_sent,
+                                   struct arena *arena)
+{
+    const char *type = acl_resource_type_name(object->resource_type);
+    if (object->resource_type == ACL_CLUSTER) {
+        return "the cluster";
+    }
+    return is_sent ? arena_printf(arena, "%s:%.249s", type, wire_str_dup(arena, object->name))
+                   : arena_printf(arena, "a resource of type %s", type);
+}
+
 static enum kafka_error check_change(const struct api_call *call,
-                                     const struct stored_shared_part_object *object,
+                                     const struct stored_shared_part_object *object, bool is_sent,
                                      struct err_text *why)
 {
     for (enum acl_operation operation = ACL_READ; operation < ACL_OPERATIONS; operation++) {
@@ -33,9 +44,9 @@ static enum kafka_error check_change(const struct api_call *call,
                          is_allowed(call, operation, &cluster);
         enum kafka_error error = is_waived ? KAFKA_NONE : authorize(call, operation, object, true);
         if (error != KAFKA_NONE) {
-            return ERR_FAIL(why, error, "the change needs %s on a resource of type %s",
+            return ERR_FAIL(why, error, "the change needs %s on %s",
                             acl_operation_name((int)operation),
-                            acl_resource_type_name(object->resource_type));
+                            describe_object(object, is_sent, call->arena));
         }
     }
     return KAFKA_NONE;
@@ -62,9 +73,9 @@ static enum kafka_error check_mute_or_note(const struct api_call *call,
 }
 
 static enum kafka_error check_object(const struct rights_check *check, int kind,
-                                     const struct stored_shared_part_object *object)
+                                     const struct stored_shared_part_object *object, bool is_sent)
 {
-    return kind == SHARED_CHANGE ? check_change(check->call, object, check->why)
+    return kind == SHARED_CHANGE ? check_change(check->call, object, is_sent, check->why)
                                  : check_mute_or_note(check->call, object, check->why);
 }
 
@@ -72,7 +83,8 @@ enum kafka_error entry_rights_check_sent(struct rights_check *check, int kind,
                                          const struct stored_shared_part *content)
 {
     while (check->next_object < content->objects.count && task_may_continue(check->controller, 0)) {
-        RETURN_IF_ERROR(check_object(check, kind, &content->objects.items[check->next_object++]));
+        RETURN_IF_ERROR(
+            check_object(check, kind, &content->objects.items[check->next_object++], true));
     }
     return KAFKA_NONE;
 }
@@ -101,7 +113,7 @@ enum kafka_error entry_rights_check_stored(struct rights_check *check, const cha
         }
         task_count_items(controller, part.objects.count);
         FOR_EACH_ITEM(object, part.objects) {
-            RETURN_IF_ERROR(check_object(check, entry->kind, object));
+            RETURN_IF_ERROR(check_object(check, entry->kind, object, false));
         }
     }
     return KAFKA_NONE;

@@ -1,5 +1,6 @@
 /* The rights that writing or deleting a shared entry needs. They depend on the stored entry, so
- * api_table.c cannot declare them. A refusal names no object, which the caller may not see. */
+ * api_table.c cannot declare them. A refusal names no stored object, which the caller may not
+ * be allowed to see. */
 #pragma once
 
 #include "broker/controller/controller_internal.h"
