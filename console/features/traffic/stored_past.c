@@ -186,8 +186,10 @@ void stored_past_read_rate(const struct model *m, const struct model_topic *t, i
                                   .start_ms = week->start_ms,
                                   .interval_ms = week->interval_ms};
     out->short_burst_records = stored_past_find_short_burst(m, t, since_ms);
-    /* The hours before a topic's first write say nothing about its rate. */
-    int64_t first_ms = past != nullptr ? past->first_write_ms : INT64_MAX;
+    /* The hours before a topic's first write say nothing about its rate. A broker that is down may
+     * have led it all week, even if it has been drained since. */
+    bool is_whole = m->past_details != nullptr && m->past_details->silent_broker_count == 0;
+    int64_t first_ms = past != nullptr && is_whole ? past->first_write_ms : INT64_MAX;
     for (int i = 0; i < MIN(week->count, USUAL_MAX_INTERVALS) && start_of(week, i + 1) <= since_ms;
          i++) {
         out->records[out->record_count++] =

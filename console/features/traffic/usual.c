@@ -57,6 +57,16 @@ static bool may_begin_weekend(int64_t at_ms)
     return since_friday_ms < USUAL_DAY_MS + (USUAL_DAY_MS / 2);
 }
 
+/* If a producer often pauses for minutes, a longer pause was chance, and not an outage. */
+static int64_t find_long_pause_ms(const struct silence_evidence *evidence)
+{
+    int64_t longest_ms = evidence->long_pause_ms;
+    FOR_EACH(w, evidence->windows, USUAL_WINDOWS) {
+        longest_ms = w->pause_ms < USUAL_HOUR_MS ? MAX(longest_ms, w->pause_ms) : longest_ms;
+    }
+    return longest_ms;
+}
+
 struct usual_silence usual_learn_silence(const struct silence_evidence *evidence)
 {
     const struct write_window *days = evidence->windows;
@@ -84,8 +94,8 @@ struct usual_silence usual_learn_silence(const struct silence_evidence *evidence
     if (has_week || !may_begin_weekend(evidence->last_write_ms)) {
         int64_t chance_ms = INT64_C(1'000'000) * MEAN_GAPS / lowest_milli;
         int64_t restart_ms = MAX(evidence->restart_ms * 3 / 2, RESTART_MS);
-        /* A producer that pauses for minutes at random has its longest pauses only rarely. */
-        int64_t random_ms = pause_ms >= USUAL_MINUTE_MS ? 2 * evidence->long_pause_ms : 0;
+        int64_t random_ms =
+            pause_ms >= USUAL_MINUTE_MS ? PAUSE_RATIO * find_long_pause_ms(evidence) : 0;
         usual.quiet_ms = MAX(MAX(usual.paused_ms, chance_ms), MAX(restart_ms, random_ms));
     }
     return usual;

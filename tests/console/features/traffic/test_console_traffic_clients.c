@@ -15,7 +15,7 @@
 #include "tests/console/features/traffic/traffic_simulation.h"
 #include "tests/support/test_main.h"
 
-enum { FIRST_SEED = 5000 };
+enum { FIRST_SEED = 70000 };
 
 static int count_seeds()
 {

@@ -65,6 +65,7 @@ static const struct {
     {.name = "between bursts", "bbbbbbbb", 14 * MINUTE, TRAFFIC_USUAL},
     {.name = "three missing bursts", "bbbbbbbb", 15 * MINUTE, TRAFFIC_QUIET},
     {.name = "random bursts", "bbbbbbbb", 30 * MINUTE, TRAFFIC_PAUSED, .long_pause_ms = 18 * MINUTE},
+    {.name = "a longer gap yesterday", "bobbbbbb", HOUR, TRAFFIC_PAUSED},
     {.name = "nightly pauses", "ssssssss", 2 * MINUTE, TRAFFIC_QUIET, .long_pause_ms = 18 * MINUTE},
     {.name = "chance", "llllllll", 6 * MINUTE, TRAFFIC_PAUSED},
     {.name = "more than chance", "llllllll", 7 * MINUTE, TRAFFIC_QUIET},
@@ -215,6 +216,25 @@ static void test_a_job_that_ran_when_recording_began_has_not_moved(UNUSED void *
     }
 }
 
+static void test_a_drained_broker_that_is_down_causes_no_surge(UNUSED void **state)
+{
+    struct sim sim = sim_new(1, PATTERN_FLAT);
+    sim.rate = 10;
+    sim_start_recording(&sim);
+    sim_run(&sim, HOUR);
+    sim.leader = 1;
+    sim_run(&sim, USUAL_WEEK_MS + (6 * HOUR));
+    sim.leader = 0;
+    sim_run(&sim, HOUR);
+    sim.down_until_ms = INT64_MAX;
+    struct model *draft = sim_begin_poll(&sim, nullptr, sim.now_ms);
+    draft->topics[SIM_READ].partitions->replica_count = 1;
+    const struct model *m = sim_finish_poll(&sim, draft);
+    assert_null(traffic_of(&m->topics[SIM_READ]));
+    model_unref(m);
+    sim_free(&sim);
+}
+
 /* In the first week, only its past can show that a busy topic has no surge. */
 static void test_an_old_silence_is_examined_before_a_steady_rate(UNUSED void **state)
 {
@@ -360,6 +380,7 @@ TEST_MAIN()
         cmocka_unit_test(test_surges),
         cmocka_unit_test(test_moves),
         cmocka_unit_test(test_a_job_that_ran_when_recording_began_has_not_moved),
+        cmocka_unit_test(test_a_drained_broker_that_is_down_causes_no_surge),
         cmocka_unit_test(test_an_old_silence_is_examined_before_a_steady_rate),
         cmocka_unit_test(test_a_surge_keeps_its_start_until_it_ends),
         cmocka_unit_test(test_a_move_ends_with_a_reader_and_becomes_a_silence),

@@ -2,7 +2,7 @@
  * week must raise no report, and a console that opens after a fault must name it in its first
  * frame.
  *
- * The rules were tuned on the seeds below 1,000, and are judged on those from 5,000 on. The
+ * The rules were tuned on the seeds below 6,000, and are judged on those from 70,000 on. The
  * variables FIRST_SEED and SEED_COUNT select others, and the program prints what it finds. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,7 +28,7 @@ static uint64_t number_or(const char *variable, uint64_t otherwise)
 
 static uint64_t first_seed()
 {
-    return number_or("FIRST_SEED", 5000);
+    return number_or("FIRST_SEED", 70000);
 }
 
 static void run_history(struct sim *sim, enum history history)
@@ -133,8 +133,10 @@ static void test_weeks_that_once_raised_a_report(UNUSED void **state)
         {347, PATTERN_NIGHTLY_JOB},
         {347, PATTERN_NIGHTLY_EXTRA},
         {318, PATTERN_HOURLY_EXTRA},  /* Its runs last three minutes. */
-        {330, PATTERN_ON_AND_OFF},    /* These pause for 22 minutes. */
+        {330, PATTERN_ON_AND_OFF},    /* These pause for over 20 minutes. */
         {336, PATTERN_ON_AND_OFF},
+        {420, PATTERN_ON_AND_OFF},
+        {432, PATTERN_ON_AND_OFF},
     };
     assert_int_equal(ARRAY_SUM(int, week, weeks, ARRAY_LENGTH(weeks),
                                raises_report(week->seed, week->pattern)),
