@@ -25,12 +25,26 @@ int64_t day_amount(const struct day *day, int index)
     return value.is_complete || value.amount > 0 ? value.amount : MODEL_UNKNOWN;
 }
 
+static int64_t passed_ms_of(const struct day *day, int index)
+{
+    return day->read_ms - (day->start_ms + (index * day->series->interval_ms));
+}
+
+/* One batch in the first second of an interval is no rate. */
+static int64_t length_ms_of(const struct day *day, int index)
+{
+    return MIN(MAX(passed_ms_of(day, index), 2L * ACTIVITY_SAMPLE_MS), day->series->interval_ms);
+}
+
+int day_count_rates(const struct day *day)
+{
+    int last = day->count - 1;
+    return last > 0 && passed_ms_of(day, last) < length_ms_of(day, last) ? last : day->count;
+}
+
 int64_t day_rate_milli(const struct day *day, int index)
 {
-    int64_t interval_ms = day->series->interval_ms;
-    int64_t passed_ms = day->read_ms - (day->start_ms + (index * interval_ms));
-    /* One batch in the first second of an interval is no rate. */
-    int64_t length_ms = MIN(MAX(passed_ms, 2L * ACTIVITY_SAMPLE_MS), interval_ms);
+    int64_t length_ms = length_ms_of(day, index);
     int64_t amount = day_amount(day, index);
     return model_known(amount) ? model_from_double((double)amount * 1e6 / (double)length_ms)
                                : MODEL_UNKNOWN;

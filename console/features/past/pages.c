@@ -62,7 +62,8 @@ static void draw_chart(const struct past_chart *from, struct screen *s, struct a
     const struct day *day = &from->day;
     int64_t values[ACTIVITY_POINTS_MAX + 1];
     int64_t times_ms[ACTIVITY_POINTS_MAX + 1];
-    for (int i = 0; i < day->count; i++) {
+    int count = from->is_lag ? day->count : day_count_rates(day);
+    for (int i = 0; i < count; i++) {
         int64_t lag = day_amount(day, i);
         values[i + 1] = !from->is_lag ? day_rate_milli(day, i) : lag > 0 ? lag * MILLI : lag;
         times_ms[i + 1] = MIN(day->start_ms + ((i + 1) * day->series->interval_ms), day->read_ms);
@@ -72,7 +73,7 @@ static void draw_chart(const struct past_chart *from, struct screen *s, struct a
     struct chart_mark marks[ACTIVITY_STALLS_MAX];
     struct chart chart = {values,
                           times_ms,
-                          day->count + 1,
+                          count + 1,
                           day->read_ms,
                           .unit = MILLI,
                           .format = text_rate,

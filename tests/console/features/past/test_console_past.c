@@ -7,6 +7,7 @@
 #include "console/core/app/output/json_output.h"
 #include "console/core/model/derive.h"
 #include "console/core/snapshot/draft.h"
+#include "console/features/past/day.h"
 #include "tests/console/fixtures/past_fixture.h"
 #include "tests/support/rng.h"
 #include "tests/support/test_main.h"
@@ -296,6 +297,20 @@ static void test_absence_continues_on_the_next_coordinator(UNUSED void **state)
     assert_int_equal(count_listed_stalls(START_MS + HOUR_MS, &stalls, &arena), 0);
 }
 
+/* Five seconds' records would otherwise look like the end of the traffic. */
+static void test_chart_of_rates_omits_an_interval_that_has_just_begun(UNUSED void **state)
+{
+    int64_t now_ms = START_MS;
+    for (int64_t age_ms = 5000; age_ms < 2L * MINUTE_MS; age_ms += MINUTE_MS) {
+        write_steadily(1, now_ms, START_MS + HOUR_MS + age_ms);
+        now_ms = START_MS + HOUR_MS + age_ms;
+        read_at(now_ms);
+        struct day day = day_of(past_topic_series(m, m->topics, ACTIVITY_RECORDS_DAY), now_ms);
+        assert_int_equal(day_count_rates(&day), age_ms < MINUTE_MS ? 6 : 7);
+        assert_int_equal(day_rate_milli(&day, day_count_rates(&day) - 1), 1000);
+    }
+}
+
 static void test_nightly_job_is_usual(UNUSED void **state)
 {
     enum { DAY_MINUTES = 24 * 60 };
@@ -323,6 +338,7 @@ TEST_MAIN()
         PAST_TEST(test_sum_lacks_records_only_where_it_is_marked),
         PAST_TEST(test_next_operator_sees_the_night),
         PAST_TEST(test_absence_continues_on_the_next_coordinator),
+        PAST_TEST(test_chart_of_rates_omits_an_interval_that_has_just_begun),
         PAST_TEST(test_nightly_job_is_usual),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
