@@ -559,6 +559,16 @@ static int64_t rate_milli_of(const struct model_group *g, const struct model_off
     return divide_to_rate(w->latest.offset - w->oldest.offset, span_ms);
 }
 
+/* Until a share group has two positions, its leader's counts give the rate. */
+static int64_t reported_rate_milli_of(const struct model_offset *o, int64_t now_ms)
+{
+    const struct model_deliveries *d = o->deliveries;
+    if (d == NULL || o->progress != MODEL_KEEPS_UP || now_ms - d->recent_since_ms < MIN_RATE_MS) {
+        return MODEL_UNKNOWN;
+    }
+    return divide_to_rate(deliveries_recently_finished(d), now_ms - d->recent_since_ms);
+}
+
 static int64_t write_milli_of(const struct model_offset *o, int64_t now_ms)
 {
     const struct commit_history *h = o->history;
@@ -895,6 +905,9 @@ static void evaluate_offsets(struct model *draft, struct model_group *g,
         if (o->history != NULL && is_sampled(o)) {
             o->rate_milli = rate_milli_of(g, o);
             o->write_milli = write_milli_of(o, g->offsets_read_ms);
+        }
+        if (!model_known(o->rate_milli)) {
+            o->rate_milli = reported_rate_milli_of(o, g->offsets_read_ms);
         }
     }
 }

@@ -363,17 +363,23 @@ static void test_a_long_job_is_no_stall(UNUSED void **state)
 /* The topic has had ten records a second for four minutes. */
 static void test_a_new_console_knows_that_workers_keep_up(UNUSED void **state)
 {
-    for (int lag = 5; lag <= 500; lag *= 10) {
-        const struct value_sample watermarks[] = {{START_MS - 240000, START_MS - 240000, 0},
-                                                  {START_MS - 239900, START_MS, 2400}};
-        struct past_object partition = {
-            .group = "", .topic = "jobs", .broker = 1, .offsets = {watermarks, 2}};
+    enum { NOW_MS = START_MS + 240000 };
+    const struct value_sample watermarks[] = {{START_MS, START_MS, 0},
+                                              {START_MS + 100, NOW_MS, 2400}};
+    struct past_object partition = {
+        .group = "", .topic = "jobs", .broker = 1, .offsets = {watermarks, 2}};
+    for (int lag = 10; lag <= 1000; lag *= 10) {
         struct queue *q = queue_new();
+        while (q->second < 240) {
+            q->second++;
+            work(q, &(struct workload){1, .accepted = q->finished_count < 2400 - lag ? 10 : 0});
+        }
+        q->lag = lag;
         q->samples = &(struct recent_samples){
-            .window_ms = 240000, .read_ms = START_MS, .objects = &partition, .object_count = 1};
-        work(q, &(struct workload){1, .accepted = 2400 - lag, .arrived = lag});
-        assert_int_equal(poll_queue(q)->progress,
-                         lag == 5 ? MODEL_KEEPS_UP : MODEL_PROGRESS_UNKNOWN);
+            .window_ms = 240000, .read_ms = NOW_MS, .objects = &partition, .object_count = 1};
+        const struct model_group *g = poll_queue(q);
+        assert_int_equal(g->progress, lag == 10 ? MODEL_KEEPS_UP : MODEL_PROGRESS_UNKNOWN);
+        assert_true(lag == 10 ? llabs(g->rate_milli - 10000) < 500 : !model_known(g->rate_milli));
         queue_free(q);
     }
 }
