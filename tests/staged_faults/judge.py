@@ -3,7 +3,7 @@
 - UNNAMED: the screen did not name a failing application within two minutes after its usual pause, or dropped it again.
 - WRONG: the first incident was not a staged cause, a harm was not below its cause, or an unrelated application was shown as a harm.
 - MISSED: no `cluster check` gave an application the right diagnosis, or an estimate of the time left was off by more than a third.
-- FORGOTTEN: the first frame of a new console lacked an application's fault, its client or its time.
+- FORGOTTEN: the first frame of a new console was late, or lacked an application's fault, its client or its time.
 - FAILED: something healthy was named, the details were more than two keys away, `*` did harm or did not fix a fault that has a safe
   remedy, the advice failed, or a rule of on_call.py was broken.
 """
@@ -14,13 +14,33 @@ import time
 
 from tests.staged_faults import remedies
 from tests.staged_faults.deployment import poll, wait_until
-from tests.staged_faults.screen import Console
+from tests.staged_faults.screen import INCOMPLETE_S, Console
 from tests.staged_faults.stage import diagnosis_of
 from tests.staged_faults.watch import SCREEN_INTERVAL_S, Watch
 
 SCREEN_DEADLINE_S, CHECK_DEADLINE_S = 120, 60
 KEPT_S = 40  # The screen must keep naming an application for this long. It is also longer than the wait before `members left`.
+FIRST_FRAME_S = 5  # Beside a fault of the cluster, the console may also wait INCOMPLETE_S for a broker.
 STEADY_S = 10  # The incidents must be right in all samples of this period.
+
+
+def forgotten(finding, frame, now, began_s, injected_s, slack_s=0):
+    """Returns what a frame lacks, or None. The injection began `began_s` and ended `injected_s` before the Unix time `now`."""
+    line = next((line for line in frame.lines_about(finding.subject) if line.says(finding.pattern)), None)
+    if not line:
+        return 'the fault'
+    if not frame.reports_applications:
+        return 'the count in the headline'
+    if finding.client and finding.client not in line.text:
+        return 'the client ' + finding.client
+    if finding.is_dated:  # A slow writer may pause for 30 s by chance.
+        matches = [least <= began_s + 30 and most >= injected_s - 30 - slack_s for least, most in line.ages_s(now)]
+        has_time = matches and all(matches)
+    else:  # A diagnosis may begin a minute later than its fault.
+        oldest_s, newest_s = began_s + finding.usual_pause_s + 30, injected_s - finding.usual_pause_s - 60 - slack_s
+        ages_s = line.ages_s(now) + (line.cause.ages_s(now) if line.cause else [])
+        has_time = any(least <= oldest_s and most >= max(newest_s, KEPT_S / 2) for least, most in ages_s)
+    return None if has_time else 'the time, %.0f s ago' % began_s
 
 
 class Judge(Watch):
@@ -125,32 +145,20 @@ class Judge(Watch):
             if described.get(key) != expected:
                 return self.miss('MISSED', 'group describe has the %s %r instead of %r' % (key, described.get(key), expected))
 
-    def forgotten(self, finding, frame):
-        """Returns what the first frame of a console lacks, or None. A diagnosis may begin a minute later than its fault."""
-        line = next((line for line in frame.lines_about(finding.subject) if line.says(finding.pattern)), None)
-        if not line:
-            return 'the fault'
-        if not frame.reports_applications:
-            return 'the count in the headline'
-        if finding.client and finding.client not in line.text:
-            return 'the client ' + finding.client
-        pause_s = 0 if finding.topic else finding.usual_pause_s
-        oldest_s, newest_s = frame.at - self.fault_at + pause_s + 30, frame.at - self.injected_at - pause_s - 60 - self.run.options.slack
-        ages_s = line.ages_s(time.time()) + (line.cause.ages_s(time.time()) if line.cause else [])
-        if not any(least <= oldest_s and most >= max(newest_s, KEPT_S / 2) for least, most in ages_s):
-            return 'the time, %.0f s ago' % (frame.at - self.fault_at)
-        return None
-
     def judge_new_console(self):
+        opened_at = time.monotonic()
         visitor = Console(self.run, is_visitor=True)
-        frame = visitor.first_frame()
-        gaps = [(gap, finding.subject) for finding in self.failing if (gap := self.forgotten(finding, frame))]
+        frame, now = visitor.first_frame(), time.time()
         visitor.close()
-        logging.info('the first frame of a new console:\n%s', frame.text)
+        logging.info('the first frame of a new console, after %.1f s:\n%s', frame.at - opened_at, frame.text)
         self.run.report.counts['first frames'] += 1
         self.judge_screen(frame)
-        for gap in gaps:
-            self.miss('FORGOTTEN', 'the first frame lacks %s (%s)' % gap)
+        has_cluster_fault = not all(incident.subject for incident in self.incidents)
+        if frame.at > opened_at + FIRST_FRAME_S + INCOMPLETE_S * has_cluster_fault + self.run.options.slack:
+            self.miss('FORGOTTEN', 'the first frame took %.0f s' % (frame.at - opened_at))
+        for finding in self.failing:
+            if gap := forgotten(finding, frame, now, frame.at - self.fault_at, frame.at - self.injected_at, self.run.options.slack):
+                self.miss('FORGOTTEN', 'the first frame lacks %s (%s)' % (gap, finding.subject))
 
     def judge_details(self, pattern):
         def is_shown():

@@ -14,7 +14,7 @@ import argparse
 import collections
 import itertools
 import logging
-import multiprocessing
+import multiprocessing.connection
 import os
 import random
 import shutil
@@ -26,7 +26,7 @@ from pathlib import Path
 
 from tests.staged_faults import sites
 from tests.staged_faults.applications import Group, Topic, consumers_command
-from tests.staged_faults.deployment import poll, wait_until
+from tests.staged_faults.deployment import wait_until
 from tests.staged_faults.faults.brokers import offsets_partition_of
 from tests.staged_faults.judge import Judge
 from tests.staged_faults.scenarios import SCENARIOS, combine, plan
@@ -41,8 +41,9 @@ TOLERATED = {'UNNAMED': 3, 'WRONG': 5, 'MISSED': 5, 'FORGOTTEN': 5, 'FAILED': 0}
 # A lap of incidents proves too little unless it has each of these.
 EXERCISES = 'incidents in which clients failed', 'restarts', 'restarts refused', 'advised changes that were applied'
 SEED_TIMEOUT_S, MAX_LOAD_PER_CORE, IDLE_GROUPS = 1200, 5, 30
+START_PAUSE_S, BUSY_PAUSE_S = 4, 44
 FORK = multiprocessing.get_context('fork')
-STARTING, log = FORK.Lock(), logging.getLogger(__name__)
+log = logging.getLogger(__name__)
 
 
 class Report:
@@ -150,12 +151,8 @@ class Run:
             print('staged:', ', '.join(staged) or 'nothing', flush=True)
 
 
-def run_seed(task):
-    """Runs in a process of its own, because a site may change the namespaces. Returns the seed and its counts."""
-    seed, options = task
-    with STARTING:  # Clusters that starve each other of CPU time have outages that no seed asked for.
-        time.sleep(4)
-        poll(lambda: len(options.seeds) == 1 or os.getloadavg()[0] < MAX_LOAD_PER_CORE * os.cpu_count(), 40)
+def run_seed(seed, options, pipe):
+    """Runs in a process of its own, because a site may change the namespaces. Sends the seed's counts."""
     run, began = Run(seed, options), time.monotonic()
     signal.alarm(SEED_TIMEOUT_S + 10 * options.slack + 60 * options.minutes * (run.scenario.suite == 'healthy'))
     with resources.scope():
@@ -171,7 +168,27 @@ def run_seed(task):
     print(f'{row}  {time.monotonic() - began:3.0f} s, CPU {cpu_s:2} s  {notes}', flush=True)
     if verdict == 'ok' and not options.keep:
         shutil.rmtree(run.folder)
-    return seed, counts + collections.Counter({'seeds': 1, 'ok': verdict == 'ok', 'CPU seconds': cpu_s})
+    pipe.send(counts + collections.Counter({'seeds': 1, 'ok': verdict == 'ok', 'CPU seconds': cpu_s}))
+
+
+def run_seeds(options):
+    """Yields (seed, counts). The starts are spread out, because starved clusters have outages that no seed staged."""
+    waiting, running, started_at = list(options.seeds), {}, 0
+    while waiting or running:
+        pause_s = BUSY_PAUSE_S if os.getloadavg()[0] >= MAX_LOAD_PER_CORE * os.cpu_count() else START_PAUSE_S
+        if waiting and len(running) < options.jobs and (not running or time.monotonic() > started_at + pause_s):
+            seed, started_at, (reader, writer) = waiting.pop(0), time.monotonic(), FORK.Pipe(duplex=False)
+            running[reader] = seed, FORK.Process(target=run_seed, args=(seed, options, writer), daemon=True)
+            running[reader][1].start()
+            writer.close()
+        for reader in multiprocessing.connection.wait(running, 1):
+            seed, worker = running.pop(reader)
+            worker.join()
+            try:
+                yield seed, reader.recv()
+            except EOFError:
+                print(f'seed {seed:4}  FAILED     its process ended with the status {worker.exitcode}', flush=True)
+                yield seed, collections.Counter(seeds=1, FAILED=1)
 
 
 def summarize(results):
@@ -219,11 +236,7 @@ def main():
     if options.interactive:
         return Run(options.seeds[0], options).interact()
     random.Random(0).shuffle(options.seeds)  # The costly scenarios are adjacent.
-    with FORK.Pool(min(options.jobs, len(options.seeds)), maxtasksperchild=1) as pool:
-        results = list(pool.imap_unordered(run_seed, [(seed, options) for seed in options.seeds]))
-        pool.close()
-        pool.join()
-    if failures := summarize(results):
+    if failures := summarize(run_seeds(options)):
         return f'Failed: {", ".join(failures)}. The transcripts and logs are in {options.output}'
 
 

@@ -10,6 +10,7 @@ from tests.support.tmux_driver import Terminal
 
 SIZES = (80, 24), (160, 45)
 FIRST_ROW = re.compile(r'(?P<cursor>▸)? {1,2}(?:(?P<severity>critical|warning|unknown|notice|traffic) +| *(?=[├└]))(?P<glyph>[├└]─? *)?(?P<text>.*)')
+INCOMPLETE_S = 10
 UNITS_S = {'s': 1, 'm': 60, 'h': 3600}
 PANEL_END = re.compile(r'^[╰└]|\d+ brokers? · ')
 
@@ -103,7 +104,7 @@ class Console(Terminal):
 
     def first_frame(self):
         """The console draws the parts of a poll as they arrive. With a broker down, some never do."""
-        poll(lambda: 'incomplete' not in self.screen().splitlines()[1], 10)
+        poll(lambda: 'incomplete' not in self.screen().splitlines()[1], INCOMPLETE_S)
         return self.look()
 
     def look(self):

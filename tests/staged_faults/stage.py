@@ -36,6 +36,7 @@ class Finding:
     topic: Topic = None  # The topic that the line names instead of a group, and
     key: str = None  # the key of that cause in `cluster check`.
     client: str = None  # The client id that is to blame.
+    is_dated: bool = False  # The brokers know when the fault began, so each time in the line must be that time.
     details: str = None  # Matches the cause, which must be at most two keys away.
     harms: tuple = ()  # The findings that must be below this one.
     names_stalled_offset: bool = False  # The text must have a partition that does not advance, and its committed offset.

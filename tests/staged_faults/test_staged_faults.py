@@ -6,15 +6,18 @@ import random
 import subprocess
 import sys
 import time
+import types
 
 import pytest
 
 from tests.staged_faults import patterns
+from tests.staged_faults import run as harness
 from tests.staged_faults.deployment import Output
+from tests.staged_faults.judge import forgotten
 from tests.staged_faults.on_call import advised_commands, explains_failures, nodes_called_down, was_refused
 from tests.staged_faults.scenarios import SCENARIOS, plan
 from tests.staged_faults.screen import Screen
-from tests.staged_faults.stage import Finding
+from tests.staged_faults.stage import Finding, diagnosed
 from tests.support.programs import BUILD, ROOT
 from tests.support.variants import LONG_SEED
 
@@ -98,6 +101,30 @@ def test_the_times_of_a_line_are_read_but_not_its_rates():
     row = '│ ▸ notice   a has gone quiet: b last wrote at 23:58:30; usually 12/s, every 5s      2m │'
     (line,) = Screen(f'barnabas overview\nok\n╭ Health ──╮\n{row}\n╰──╯').lines
     assert line.ages_s(now) == [(120, 180), (149, 150)]
+
+
+@pytest.mark.parametrize(
+    'headline, text, gap',
+    [
+        ('ok · applications: 1 re-reading', 'app-1 jumped back: worker-2 went back at 11:58:00      2m', None),
+        ('ok · applications: 1 re-reading', 'app-1 jumped back: worker-2 went back at 11:59:00      2m', 'the time'),
+        ('ok · applications: 1 re-reading', 'app-1 jumped back: worker-2 went back at 11:58:00     59s', 'the time'),
+        ('ok · applications: 1 re-reading', 'app-1 jumped back: worker-2 went back', 'the time'),
+        ('ok · applications: 1 re-reading', 'app-1 jumped back: lag 162      2m', 'the client'),
+        ('ok · applications: 1 stalled', 'app-1 is stalled: worker-2 at 11:58:00      2m', 'the fault'),
+        ('ok · 1 notice', 'app-1 jumped back: worker-2 went back at 11:58:00      2m', 'the count'),
+    ],
+)
+def test_a_first_frame_needs_the_fault_its_client_and_its_time(headline, text, gap):
+    frame = Screen(f'barnabas overview\n{headline}\n╭ Health ──╮\n│ ▸ notice   {text} │\n╰──╯')
+    finding = diagnosed(types.SimpleNamespace(name='app-1'), 'jumped back', client='worker-2', is_dated=True)
+    found = forgotten(finding, frame, time.mktime((2027, 1, 9, 12, 0, 0, 0, 0, -1)), 121, 120)
+    assert found is None if gap is None else found.startswith(gap)
+
+
+def test_a_seed_whose_process_dies_has_failed(monkeypatch):
+    monkeypatch.setattr(harness, 'run_seed', lambda *_: os._exit(1))
+    assert harness.summarize(harness.run_seeds(types.SimpleNamespace(seeds=[0], jobs=1))) == ['groups FAILED']
 
 
 @pytest.mark.parametrize('kind', ['office', 'hourly job'])

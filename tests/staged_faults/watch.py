@@ -30,6 +30,7 @@ class Watch:
         self.restarts = []  # [node id, stopped, in sync again] for each planned restart.
         self.incidents = []  # The Finding of each fault.
         self.checks, self.descriptions, self.screens = [], [], []
+        self.opened_ms = 0  # The Unix time at which the console was opened. Earlier events are those of the setup.
 
     @property
     def findings(self):
@@ -41,7 +42,7 @@ class Watch:
 
     def open_console(self):
         """Lets a console watch the healthy cluster for a while. A crowded one takes time to settle."""
-        self.console = Console(self.run)
+        self.console, self.opened_ms = Console(self.run), time.time() * 1000
         if self.exposed:
             self.console.expect(r'\A.*\nok\b', 180)
         time.sleep(self.run.random.uniform(11, 16))
@@ -115,7 +116,8 @@ class Watch:
         """Returns whether the recorded events name the fault. They include what came and went between two looks."""
         names_fault = False
         for event in self.run.deployment.read_json('cluster describe --events --replay last'):
-            text, is_problem = '{object}, {description}'.format(**event), event['severity'] != 'ok'
+            text = '{object}, {description}'.format(**event)
+            is_problem = event['at_ms'] >= self.opened_ms and (event['severity'] != 'ok' or 'expired write' in text)
             if is_problem and self.names_a_fault(text):
                 names_fault = True
             elif is_problem and (text.startswith('group ') or any(name in text for name in self.healthy)):

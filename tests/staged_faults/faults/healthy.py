@@ -45,6 +45,7 @@ def stay_healthy(stage, control, tasks=(), ending=None):
 
 def healthy_patterns(stage):
     """Live traffic continues the daily and weekly patterns of the past."""
+    stage.run.judge.healthy.append(stage.deployment.steady.name)
     return stay_healthy(stage, usual.expired_records(stage))
 
 

@@ -25,7 +25,7 @@ def choose_writer(stage, topic):
 
 def unusual(key, pattern, writer, usual_pause_s=PATIENCE_S):
     pattern = pattern.format(topic=writer.topic.name, target=writer.target)
-    return Finding(pattern, key=key, topic=writer.topic, client=writer.name, usual_pause_s=usual_pause_s)
+    return Finding(pattern, key=key, topic=writer.topic, client=writer.name, is_dated=True, usual_pause_s=usual_pause_s)
 
 
 def dead_writer(stage):
@@ -81,7 +81,7 @@ def rewound_consumer(stage):
     records = stage.random.choice([10**9, round(log_uniform(stage.random, 20_000, 200_000))])
     member.set(rewind=records, record_ms=stage.random.randint(45, 100))
     wait_until('the consumer jumps back', lambda: member.events['rewound'])
-    yield diagnosed(group, 'jumped back', client=member.name)
+    yield diagnosed(group, 'jumped back', client=member.name, is_dated=True)
     assert not group.is_caught_up()
     group.start(group.stop())
     stage.expect_recovery()
