@@ -58,8 +58,8 @@ class Judge(Watch):
             may_lack_time = (self.run.client, self.run.protocol) == ('java', 'consumer')  # Its commits are a varying part of a batch ahead.
             return [(at, None) for at, group in self.descriptions if diagnosis_of(group) == 'catching up' and (group['eta_ms'] or may_lack_time)]
         if finding.diagnoses == ('idle',):
-            return [(at, cause) for at, check in self.checks for cause in check['causes']
-                    if at > self.fault_at + KEPT_S and re.search(r'\b%d\b.*idle' % len(self.idle), cause['description'])]
+            return [(at, reason) for at, check in self.checks for reason in check['reasons']
+                    if at > self.fault_at + KEPT_S and (reason['key'], reason['count']) == ('group_idle', len(self.idle))]
         if finding.key:
             return [(at, cause) for at, check in self.checks for cause in check['causes']
                     if cause['key'] == finding.key and finding.subject in '{description}: {symptoms}'.format(**cause)]

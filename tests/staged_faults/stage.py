@@ -120,9 +120,12 @@ class Stage:
         logging.info('the poison record is %s-%d at offset %d' % (self.group.topic.name, *self.poison))
 
     def is_right_skip(self, words):
-        """Returns whether a command skips no further than the poison record. The operator chooses for the placeholder OFFSET."""
-        return (self.poison and words[:4] == ['group', 'skip', self.group.name, '%s:%d' % (self.group.topic.name, self.poison[0])] and
-                (words[4] == 'OFFSET' or int(words[4]) <= self.poison[1]))
+        """Returns whether a command skips no further than the poison record. A crash holds back all partitions, so any of them may have
+        the placeholder OFFSET, which the operator replaces only after finding a bad record there.
+        """
+        if not self.poison or words[:3] != ['group', 'skip', self.group.name]:
+            return False
+        return words[4] == 'OFFSET' or (words[3] == '%s:%d' % (self.group.topic.name, self.poison[0]) and int(words[4]) <= self.poison[1])
 
     def execute(self, *words, timeout_s=30):
         return self.deployment.ask(shlex.join([*words, '--timeout', str(timeout_s)]))

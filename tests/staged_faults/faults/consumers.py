@@ -98,7 +98,8 @@ def idle(stage):
     group.stop()
     stage.run.judge.idle.append(group.name)
     yield Finding(None, group, ('idle',))
-    listing = stage.follow('group list')
+    assert 'barnabas group list' in stage.advice['advice'], 'the advice does not lead to the list'
+    listing = stage.execute('group', 'list').stdout
     assert all(name in listing for name in stage.run.judge.idle), 'the list lacks an idle group'
 
 
