@@ -3,6 +3,7 @@
 #include "console/core/health/group_progress.h"
 #include "console/core/snapshot/freshness.h"
 #include "console/core/snapshot/groups/commit_history.h"
+#include "console/core/snapshot/groups/deliveries.h"
 #include "console/core/snapshot/groups/group_activity.h"
 #include "console/core/snapshot/groups/group_obstacle.h"
 #include "console/core/snapshot/groups/offset_jump.h"
@@ -131,6 +132,16 @@ struct ranked_group *model_rank_groups(const struct model *m)
     return ranked;
 }
 
+/* Returns when the workers last accepted a record, if they have only failed since, and otherwise 0.
+ * If all failures are recent and the last success is not, the queue was idle in between. */
+static int64_t find_last_success_ms(const struct model_group *g, enum delivery_event failure)
+{
+    struct model_deliveries d = deliveries_of_group(g).sum;
+    int64_t accepted_ms = d.last_ms[DELIVERY_ACCEPTED];
+    bool was_idle = accepted_ms < d.recent_since_ms && d.totals[failure] <= d.recent[failure];
+    return !was_idle && d.last_ms[failure] - accepted_ms >= GROUP_MIN_OBSERVED_MS ? accepted_ms : 0;
+}
+
 /* Returns when the group's problem began, if its coordinator's times tell that, and otherwise 0. */
 static int64_t find_onset_ms(const struct model_group *g)
 {
@@ -140,6 +151,18 @@ static int64_t find_onset_ms(const struct model_group *g)
         return 0;
     }
     int64_t duration_ms = MAX(d->duration_ms, g->progress >= MODEL_STALLED ? g->waiting_ms : 0);
+    switch ((int)d->cause) {
+    case GROUP_CAUSE_DISCARDS_RECORDS:
+        return find_last_success_ms(g, DELIVERY_DISCARDED);
+    case GROUP_CAUSE_REJECTS_RECORDS:
+        return find_last_success_ms(g, DELIVERY_REJECTED);
+    case GROUP_CAUSE_LOCKS_EXPIRE:
+        return find_last_success_ms(g, DELIVERY_EXPIRED);
+    case GROUP_CAUSE_WRITE_REFUSED: /* The coordinator has the time of the last refusal only. */
+        duration_ms =
+            duration_ms > 0 || g->lag_ms < GROUP_MIN_OBSERVED_MS ? duration_ms : g->lag_ms;
+        break;
+    }
     if (duration_ms > 0) {
         return MAX(g->offsets_read_ms - duration_ms, 1);
     }

@@ -19,6 +19,7 @@
 #include "console/core/snapshot/parts.h"
 #include "console/core/snapshot/planned_outages.h"
 #include "console/core/snapshot/security.h"
+#include "console/core/snapshot/timeline.h"
 #include "console/core/text/broker_advice.h"
 #include "console/core/text/cause_actions.h"
 #include "console/core/text/harms.h"
@@ -516,6 +517,21 @@ static void add_connect_error(const struct model_broker *b, enum fault fault, st
     }
 }
 
+/* The nodes' histories date an outage that began before the console was opened. */
+static void date_earlier_outage(const struct model *m, const struct model_broker *b,
+                                struct model_cause *c)
+{
+    const struct timeline *t = timeline_of(m);
+    for (int i = t->event_count - 1; b->fenced && c->since_ms <= m->first_ms && i >= 0; i--) {
+        const struct model_event *e = &t->events[i];
+        bool is_fencing = e->kind == HISTORY_BROKER_FENCED;
+        if (e->id != 0 && e->node == b->id && (is_fencing || e->kind == HISTORY_BROKER_UNFENCED)) {
+            c->since_ms = is_fencing ? MIN(c->since_ms, e->at_ms) : c->since_ms;
+            return;
+        }
+    }
+}
+
 /* Adds how far `b`, which has the fault, has come on its way back. */
 static void add_restart_progress(const struct model *m, const struct model_broker *b,
                                  enum fault fault, struct model_cause *c)
@@ -600,6 +616,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
     add_partitions(c->symptoms, unwritable, "unwritable");
     c->severity = unwritable > 0 ? MODEL_HEALTH_CRITICAL : c->severity;
     add_restart_progress(d->m, worst, fault, c);
+    date_earlier_outage(d->m, worst, c);
     add_slowness(worst, fault, c);
     if (!advise_waiting(d->m, fault, c)) {
         add_command(d->m, worst, fault, c);

@@ -9,6 +9,7 @@
 
 #include "common/base/guides.h"
 #include "common/base/series.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/message_keys.h"
 #include "common/wire/messages/describe_statistics.h"
 #include "console/core/model/derive.h"
@@ -17,6 +18,8 @@
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/commit_history.h"
+#include "console/core/snapshot/groups/group_activity.h"
+#include "console/core/snapshot/timeline.h"
 #include "console/core/snapshot/transactions.h"
 #include "console/core/text/causes.h"
 #include "console/features/brokers/screens.h"
@@ -455,6 +458,46 @@ static void test_a_broker_that_has_just_stopped_may_be_restarting(UNUSED void **
     }
 }
 
+static int64_t read_first_since_ms(struct model *m)
+{
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    model_freeze(m);
+    assert_true(model_causes(m, causes) > 0);
+    model_unref(m);
+    return causes->since_ms;
+}
+
+static void test_a_new_console_dates_an_outage_by_the_history(UNUSED void **state)
+{
+    enum { FENCED_MS = STARTED_MS - 60000 };
+    const struct model_event events[] = {
+        {FENCED_MS - 9000, .id = 1, .kind = HISTORY_BROKER_FENCED, .node = 3},
+        {FENCED_MS - 5000, .id = 2, .kind = HISTORY_BROKER_UNFENCED, .node = 3},
+        {FENCED_MS, .id = 3, .kind = HISTORY_BROKER_FENCED, .node = 3},
+        {FENCED_MS + 5000, .id = 4, .kind = HISTORY_BROKER_UNFENCED, .node = 2}};
+    for (int count = 2; count <= 4; count++) {
+        struct model *m = new_cluster();
+        stop_broker(m, 3, 0);
+        model_find_broker(m, 3)->fenced = true;
+        m->since_ms[MODEL_REASON_FENCED] = status_of(m, 3)->outage_since_ms = STARTED_MS;
+        m->timeline = MEM_NEW(struct timeline, .refs = 1, .event_count = count);
+        m->timeline->events = arena_dup(&m->timeline->arena, events, sizeof events);
+        assert_int_equal(read_first_since_ms(m), count == 2 ? STARTED_MS : FENCED_MS);
+    }
+}
+
+static void test_a_new_console_dates_a_refused_write_by_the_lag(UNUSED void **state)
+{
+    const struct group_activity activity = {true, .refused_ms = NOW_MS - 1000,
+                                            .refused_error = KAFKA_MESSAGE_TOO_LARGE};
+    struct model *m = new_cluster();
+    int64_t lag_ms = add_group(m, "orders", MODEL_PROGRESS_UNKNOWN)->lag_ms;
+    m->groups->lag_ms = lag_ms;
+    m->groups->activity = arena_dup(&m->arena, &activity, sizeof activity);
+    m->first_ms = m->since_ms[MODEL_REASON_GROUP_BEHIND] = NOW_MS;
+    assert_int_equal(read_first_since_ms(m), NOW_MS - lag_ms);
+}
+
 static void show(struct model *draft)
 {
     model_freeze(draft);
@@ -500,6 +543,8 @@ static int run(const char *name)
         cmocka_unit_test(test_a_full_loop_as_an_incident),
         cmocka_unit_test(test_a_throttle_stays_while_it_is_needed),
         cmocka_unit_test(test_a_broker_that_has_just_stopped_may_be_restarting),
+        cmocka_unit_test(test_a_new_console_dates_an_outage_by_the_history),
+        cmocka_unit_test(test_a_new_console_dates_a_refused_write_by_the_lag),
         cmocka_unit_test_setup_teardown(test_the_remedy_key_of_a_harm_previews_its_incidents_action,
                                         start, stop),
         cmocka_unit_test_setup_teardown(test_the_remedy_key_opens_the_evidence_of_a_stopped_broker,

@@ -16,6 +16,8 @@
 #include "console/core/poller/responses/delivery_tracker.h"
 #include "console/core/snapshot/draft.h"
 #include "console/core/snapshot/groups/deliveries.h"
+#include "console/core/snapshot/groups/group_activity.h"
+#include "console/core/text/causes.h"
 #include "tests/support/test_main.h"
 
 enum { BROKERS = 2, LIMIT = 5, LOCK_MS = 30000, START_MS = 1000000000 };
@@ -177,6 +179,8 @@ static struct model *first_draft(void)
     g->type = "share";
     g->state = "Stable";
     g->members_state = g->offsets_state = MODEL_READ;
+    g->activity =
+        arena_dup(&m->arena, &(struct group_activity){.is_reported = true}, sizeof *g->activity);
     g->members = arena_alloc(&m->arena, sizeof *g->members);
     *g->members = (struct model_member){.member_id = "m", .client_id = "worker", .host = "h"};
     g->offsets = arena_alloc(&m->arena, sizeof *g->offsets);
@@ -316,6 +320,29 @@ static void test_a_new_console_sees_a_past_burst(UNUSED void **state)
     queue_free(q);
 }
 
+static void test_a_new_console_dates_the_failures(UNUSED void **state)
+{
+    const struct {
+        int idle_s;
+        int failing_s;
+        bool is_dated;
+    } rows[] = {{0, 40, true}, {0, 900, true}, {900, 40, false}};
+    FOR_EACH(row, rows, ARRAY_LENGTH(rows)) {
+        struct model_cause causes[MODEL_MAX_CAUSES];
+        struct queue *q = queue_new();
+        run(q, healthy, 1, 10, GROUP_CAUSE_NONE);
+        int64_t accepted_ms = now_ms_of(q);
+        q->second += row->idle_s;
+        run(q, releases_all, 1, row->failing_s, GROUP_CAUSE_DISCARDS_RECORDS);
+        restart_console(q);
+        poll_queue(q);
+        int count = model_causes(q->last, causes);
+        const struct model_cause *cause = ARRAY_FIND(c, causes, count, c->group != NULL);
+        assert_int_equal(cause->since_ms, row->is_dated ? accepted_ms : now_ms_of(q));
+        queue_free(q);
+    }
+}
+
 static void test_leaders_change_and_restart(UNUSED void **state)
 {
     struct queue *q = queue_new();
@@ -414,6 +441,7 @@ TEST_MAIN()
         cmocka_unit_test(test_faults_are_named_steadily_and_end),
         cmocka_unit_test(test_a_few_failures_are_only_numbers),
         cmocka_unit_test(test_a_new_console_sees_a_past_burst),
+        cmocka_unit_test(test_a_new_console_dates_the_failures),
         cmocka_unit_test(test_leaders_change_and_restart),
         cmocka_unit_test(test_a_long_job_is_no_stall),
         cmocka_unit_test(test_a_new_console_knows_that_workers_keep_up),
