@@ -12,9 +12,12 @@
  *
  * A start more than eight days after the last save would expire everything, and may only mean that
  * the clock is wrong. The broker then begins an empty store, but keeps the files until the time is
- * proven (env_expiry_ms), and loads them again if the clock returns. */
+ * proven (env_expiry_ms), and loads them again if the clock returns. It also loads them again if
+ * the clock is set back before the first save: a machine that has booted eight hours ahead would
+ * otherwise show its past eight hours too early. */
 #include "broker/history/node_activity.h"
 
+#include "broker/env/trusted_clock.h"
 #include "broker/history/activity_file.h"
 #include "broker/history/file.h"
 #include "broker/metadata/held_topics.h"
@@ -44,6 +47,9 @@ struct node_activity {
     /* While the files are kept unchanged: the Unix time from which they are too old. Otherwise 0.
      */
     int64_t held_until_ms;
+    /* From a load of the files until the first round: Unix time minus monotonic time, as it was at
+     * that load. Otherwise INT64_MIN. */
+    int64_t loaded_offset_ms;
 
     int32_t file; /* A round counts down, so that no header names a file before it exists. */
     int32_t next_slot;
@@ -191,6 +197,7 @@ static void on_loaded(struct env_job *job)
     self->existing_files = (uint32_t)((UINT64_C(1) << load->file_count) - 1);
     bool is_expired = load->store != nullptr && now_ms - saved.now_ms > ACTIVITY_KEPT_MS;
     self->held_until_ms = is_expired ? saved.now_ms + ACTIVITY_KEPT_MS : 0;
+    self->loaded_offset_ms = INT64_MIN;
     if (load->store == nullptr || is_expired) {
         activity_store_free(load->store);
         self->store = activity_store_new(self->config.max_bytes, now_ms);
@@ -198,6 +205,7 @@ static void on_loaded(struct env_job *job)
         saved.saved_until_ms = now_ms;
     } else {
         bool is_stop = has_missed_nothing(self);
+        self->loaded_offset_ms = env_timestamp_ms(self->env) - env_now_ms(self->env);
         self->store = load->store;
         activity_store_add_gap(
             self->store, (struct activity_coverage_gap){saved.saved_until_ms, now_ms, is_stop});
@@ -353,14 +361,19 @@ static void visit_file(struct node_activity *self)
 /* Returns false if the files must stay as they are. */
 static bool release_files(struct node_activity *self)
 {
-    if (self->held_until_ms == 0 || env_expiry_ms(self->env) > self->held_until_ms ||
-        self->erased_files != 0) {
+    int64_t unix_ms = env_timestamp_ms(self->env);
+    bool is_held = self->held_until_ms != 0 && env_expiry_ms(self->env) <= self->held_until_ms;
+    bool must_reload =
+        is_held ? unix_ms <= self->held_until_ms
+                : unix_ms - env_now_ms(self->env) + CLOCK_TOLERANCE_MS < self->loaded_offset_ms;
+    if ((!is_held && !must_reload) || self->erased_files != 0) {
         self->held_until_ms = 0;
+        self->loaded_offset_ms = INT64_MIN;
         return true;
     }
     if (self->done != nullptr) {
         finish(self);
-    } else if (env_timestamp_ms(self->env) <= self->held_until_ms) {
+    } else if (must_reload) {
         self->has_missed_writes = true;
         start_load(self);
     } else {

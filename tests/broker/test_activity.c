@@ -207,6 +207,15 @@ static void test_clock_jumps_neither_erase_nor_age_the_past(UNUSED void **state)
     brokers_run(t, 2L * MINUTE_MS);
     assert_int_equal(count_records(t, id), 2);
     assert_in_range(age_of_last_write(t, id), 8L * MINUTE_MS, 15L * MINUTE_MS);
+    /* Its hardware clock has local time, which NTP corrects soon. */
+    brokers_stop(t, 1);
+    sim_node_wall_offset(b->node, ACTIVITY_DAY_MS / 3);
+    brokers_start(t, 1);
+    brokers_run(t, 10000);
+    sim_node_wall_offset(b->node, 0);
+    brokers_run(t, MINUTE_MS);
+    assert_int_equal(count_records(t, id), 2);
+    assert_in_range(age_of_last_write(t, id), 9L * MINUTE_MS, 17L * MINUTE_MS);
     three_brokers_free(t);
 }
 

@@ -30,6 +30,7 @@ struct activity_checker {
     struct simulation *run;
     struct counted_topic topics[TOPICS_MAX];
     int checked_incarnations[SERVERS_MAX];
+    int64_t checked_offsets_ms[SERVERS_MAX]; /* Of the store's clock, which a reload sets. */
 };
 
 static struct list checkers = {&checkers, &checkers}; /* A run may have several clusters. */
@@ -117,10 +118,16 @@ static void check_ledger(const struct server *server, const char *name, const st
 void activity_check(struct activity_checker *checker, const struct server *server)
 {
     ptrdiff_t index = server - checker->run->servers;
-    if (server->broker == nullptr || node_activity_store(server->broker->api.activity) == nullptr ||
-        checker->checked_incarnations[index] == server->incarnation) {
+    if (server->broker == nullptr || node_activity_store(server->broker->api.activity) == nullptr) {
         return;
     }
+    int64_t offset_ms =
+        node_activity_now_ms(server->broker->api.activity) - env_now_ms(server->broker->env);
+    if (checker->checked_incarnations[index] == server->incarnation &&
+        checker->checked_offsets_ms[index] == offset_ms) {
+        return;
+    }
+    checker->checked_offsets_ms[index] = offset_ms;
     checker->checked_incarnations[index] = server->incarnation;
     for (int i = 0; i < checker->run->topic_count; i++) {
         struct counted_topic *topic = &checker->topics[i];
