@@ -125,8 +125,6 @@ int32_t index_floor(const struct segment_index *index, int64_t base_offset, int6
 /* Returns an offset below which all records have a timestamp less than `timestamp_ms`. */
 int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
                          int64_t timestamp_ms);
-/* Returns the number of time index entries whose timestamp is less than `timestamp_ms`. */
-size_t index_count_times_below(const struct segment_index *index, int64_t timestamp_ms);
 bool index_full(const struct segment_index *index, int32_t segment_index_bytes);
 void index_encode(const struct segment_index *index, struct bytes *offsets, struct bytes *times);
 uint32_t index_checksum(const struct segment_index *index); /* the CRC-32C of both files */

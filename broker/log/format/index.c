@@ -64,15 +64,10 @@ int32_t index_floor(const struct segment_index *index, int64_t base_offset, int6
     return low == 0 ? 0 : index->offsets[low - 1].position;
 }
 
-size_t index_count_times_below(const struct segment_index *index, int64_t timestamp_ms)
-{
-    return BISECT(i, index->time_count, index->times[i].timestamp < timestamp_ms);
-}
-
 int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,
                          int64_t timestamp_ms)
 {
-    size_t count = index_count_times_below(index, timestamp_ms);
+    size_t count = BISECT(i, index->time_count, index->times[i].timestamp < timestamp_ms);
     return count == 0 ? base_offset : base_offset + index->times[count - 1].relative_offset;
 }
 

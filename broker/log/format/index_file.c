@@ -7,6 +7,8 @@
 
 enum {
     OFFSET_ENTRY_BYTES = 8,
+    TIME_ENTRY_BYTES = 12,
+    BLOCK_ENTRIES = 128,
     INDEX_LIMIT_BYTES = 256 << 20,
     /* After this many invalid entries, a search starts at the beginning of the segment. */
     ENTRY_ATTEMPTS = 4
@@ -20,41 +22,87 @@ enum err index_file_read(struct env_fs *fs, const char *log_path, int64_t base_o
     return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
 
-static bool read_entry(struct env_fs *fs, struct env_file *index, int64_t number,
-                       struct index_offset *entry)
+/* An open index file, and the block of it that was read last. */
+struct index_reader {
+    struct env_fs *fs;
+    struct env_file *file;
+    size_t entry_bytes;
+    int64_t entry_count;
+    int64_t block_number;
+    size_t block_size; /* 0 if the read has failed */
+    /* The block also has the first entry of the next one, so that all neighbours can be compared.
+     */
+    uint8_t block[(BLOCK_ENTRIES + 1) * TIME_ENTRY_BYTES];
+};
+
+/* A file that cannot be opened has no entries. The caller releases reader->file. */
+static void open_reader(struct index_reader *reader, struct index_search *search,
+                        const char *suffix, size_t entry_bytes)
 {
-    uint8_t bytes[OFFSET_ENTRY_BYTES];
-    size_t got = 0;
-    if (env_fs_read(fs, index, bytes, sizeof bytes, number * OFFSET_ENTRY_BYTES, &got, NULL) !=
-            ERR_NONE ||
-        got != sizeof bytes) {
-        return false;
+    *reader =
+        (struct index_reader){.fs = search->fs, .entry_bytes = entry_bytes, .block_number = -1};
+    int64_t size = 0;
+    enum err e = segment_open_file(search->fs, search->log_path, search->base_offset, suffix,
+                                   ENV_OPEN_READ, &reader->file, NULL);
+    if (e == ERR_NONE) {
+        e = env_fs_size(search->fs, reader->file, &size, NULL);
     }
-    struct wire_in in = wire_in_of(bytes, sizeof bytes);
+    if ((e == ERR_NOT_FOUND && search->file_size > 0) || size % (int64_t)entry_bytes != 0) {
+        search->found_mismatch = true;
+    }
+    reader->entry_count = e == ERR_NONE ? size / (int64_t)entry_bytes : 0;
+}
+
+/* Reads the entry's block. The result is empty if the entry is unreadable. */
+static struct wire_in read_entry(struct index_reader *reader, int64_t number)
+{
+    if (number / BLOCK_ENTRIES != reader->block_number) {
+        reader->block_number = number / BLOCK_ENTRIES;
+        int64_t first = reader->block_number * BLOCK_ENTRIES;
+        size_t count = (size_t)MIN(BLOCK_ENTRIES + 1, reader->entry_count - first);
+        size_t got = 0;
+        enum err e =
+            env_fs_read(reader->fs, reader->file, reader->block, count * reader->entry_bytes,
+                        first * (int64_t)reader->entry_bytes, &got, NULL);
+        reader->block_size = e == ERR_NONE && got == count * reader->entry_bytes ? got : 0;
+    }
+    return wire_in_of(reader->block + (size_t)(number % BLOCK_ENTRIES) * reader->entry_bytes,
+                      reader->block_size > 0 ? reader->entry_bytes : 0);
+}
+
+static bool read_offset_entry(struct index_reader *reader, int64_t number,
+                              struct index_offset *entry)
+{
+    struct wire_in in = read_entry(reader, number);
     entry->relative_offset = wire_get_i32(&in);
     entry->position = wire_get_i32(&in);
-    return true;
+    return in.error == ERR_NONE;
+}
+
+static bool read_time_entry(struct index_reader *reader, int64_t number, struct index_time *entry)
+{
+    struct wire_in in = read_entry(reader, number);
+    entry->timestamp = wire_get_i64(&in);
+    entry->relative_offset = wire_get_i32(&in);
+    return in.error == ERR_NONE;
 }
 
 /* Returns the number of entries up to `relative_offset`. Kafka's zero padding is not counted. */
-static int64_t count_entries_up_to(struct env_fs *fs, struct env_file *index, int64_t count,
-                                   int64_t relative_offset)
+static int64_t count_offsets_up_to(struct index_reader *reader, int64_t relative_offset)
 {
-    int64_t low = 0;
     struct index_offset entry;
-    for (int64_t high = count; low < high;) {
-        int64_t middle = low + (high - low) / 2;
-        if (!read_entry(fs, index, middle, &entry)) {
-            break;
-        }
-        if (entry.relative_offset <= relative_offset &&
-            (middle == 0 || entry.relative_offset != 0)) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, reader->entry_count,
+                  read_offset_entry(reader, i, &entry) && (i == 0 || entry.relative_offset != 0) &&
+                      entry.relative_offset <= relative_offset);
+}
+
+/* Returns the number of entries before `timestamp_ms`, likewise. */
+static int64_t count_times_below(struct index_reader *reader, int64_t timestamp_ms)
+{
+    struct index_time entry;
+    return BISECT(i, reader->entry_count,
+                  read_time_entry(reader, i, &entry) && (i == 0 || entry.timestamp != 0) &&
+                      entry.timestamp < timestamp_ms);
 }
 
 /* Returns true if a batch begins at the entry's position and ends at or below its offset. It ends
@@ -75,24 +123,13 @@ static bool entry_matches_segment(const struct index_search *search,
 
 int64_t index_file_floor(struct index_search *search, int64_t offset)
 {
-    struct env_file *index = NULL;
-    int64_t size = 0;
-    enum err e = segment_open_file(search->fs, search->log_path, search->base_offset, ".index",
-                                   ENV_OPEN_READ, &index, NULL);
-    if (e == ERR_NONE) {
-        e = env_fs_size(search->fs, index, &size, NULL);
-    }
-    if ((e == ERR_NOT_FOUND && search->file_size > 0) || size % OFFSET_ENTRY_BYTES != 0) {
-        search->found_mismatch = true;
-    }
-    int64_t count = e != ERR_NONE
-                        ? 0
-                        : count_entries_up_to(search->fs, index, size / OFFSET_ENTRY_BYTES,
-                                              offset - search->base_offset);
+    struct index_reader reader;
+    open_reader(&reader, search, ".index", OFFSET_ENTRY_BYTES);
+    int64_t count = count_offsets_up_to(&reader, offset - search->base_offset);
     int64_t position = 0;
     struct index_offset entry;
     for (int64_t i = count - 1; i >= 0 && i >= count - ENTRY_ATTEMPTS; i--) {
-        if (!read_entry(search->fs, index, i, &entry) || (i == 0 && entry.position == 0)) {
+        if (!read_offset_entry(&reader, i, &entry) || (i == 0 && entry.position == 0)) {
             break;
         }
         if (search->base_offset + entry.relative_offset <= offset &&
@@ -102,18 +139,19 @@ int64_t index_file_floor(struct index_search *search, int64_t offset)
         }
         search->found_mismatch = true;
     }
-    env_file_unref(index);
+    env_file_unref(reader.file);
     return position;
 }
 
-/* Returns true if the batch that contains the entry's offset has the entry's timestamp. */
-static bool time_entry_matches_segment(struct index_search *search, const struct index_time *entry)
+/* Returns true if the batch that contains the entry's offset has the entry's timestamp. That batch
+ * is at `position` or after it. */
+static bool time_entry_matches_segment(const struct index_search *search,
+                                       const struct index_time *entry, int64_t position)
 {
     struct batch_scanner scan;
     struct scanned_batch found;
     int64_t offset = search->base_offset + entry->relative_offset;
-    batch_scanner_init(&scan, search->fs, search->file, index_file_floor(search, offset),
-                       search->file_size);
+    batch_scanner_init(&scan, search->fs, search->file, position, search->file_size);
     scan.exact_timestamps = true;
     enum err e = ERR_NONE;
     do {
@@ -123,28 +161,38 @@ static bool time_entry_matches_segment(struct index_search *search, const struct
     return e == ERR_NONE && found.batch.max_timestamp == entry->timestamp;
 }
 
-/* A damaged offset can name a later batch that happens to have the same timestamp. That is
- * harmless: if the search then passed a larger timestamp, it would also pass the next time index
- * entry, and the entries would be out of order. */
-int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
+static bool time_block_is_ordered(const struct index_search *search, struct index_reader *reader)
 {
     struct bytes none = {0};
-    LOCAL_BYTES(times);
+    struct bytes times = {.data = reader->block, .size = reader->block_size};
     struct segment_index index = {0};
-    enum err e = index_file_read(search->fs, search->log_path, search->base_offset, ".timeindex",
-                                 &times, NULL);
-    if (e == ERR_NONE) {
-        e = index_decode(&index, &none, &times, search->base_offset, search->file_size, NULL);
-    }
-    size_t count = index_count_times_below(&index, timestamp_ms);
-    int64_t position = 0;
-    if (e == ERR_CORRUPT || e == ERR_NOT_FOUND ||
-        (count > 0 && !time_entry_matches_segment(search, &index.times[count - 1]))) {
-        search->found_mismatch = true;
-    } else if (count > 0) {
-        position =
-            index_file_floor(search, search->base_offset + index.times[count - 1].relative_offset);
-    }
+    enum err e = index_decode(&index, &none, &times, search->base_offset, search->file_size, NULL);
     index_free(&index);
+    return e == ERR_NONE;
+}
+
+/* A damaged offset can name a later batch that happens to have the same timestamp. That is
+ * harmless: if the search then passed a larger timestamp, it would also pass the next time index
+ * entry, and the entries of the block would be out of order. */
+int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
+{
+    struct index_reader reader;
+    struct index_time entry;
+    open_reader(&reader, search, ".timeindex", TIME_ENTRY_BYTES);
+    int64_t count = count_times_below(&reader, timestamp_ms);
+    bool has_entry = count > 0 && read_time_entry(&reader, count - 1, &entry);
+    env_file_unref(reader.file);
+    if (!time_block_is_ordered(search, &reader)) {
+        search->found_mismatch = true;
+        return 0;
+    }
+    if (!has_entry) {
+        return 0;
+    }
+    int64_t position = index_file_floor(search, search->base_offset + entry.relative_offset);
+    if (!time_entry_matches_segment(search, &entry, position)) {
+        search->found_mismatch = true;
+        return 0;
+    }
     return position;
 }

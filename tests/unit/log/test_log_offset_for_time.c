@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
 #include "tests/support/test_main.h"
 #include "tests/unit/log/fixture.h"
@@ -271,6 +272,61 @@ static void test_short_time_index(void **state)
     fixture_free(fx);
 }
 
+enum { LONG_INDEX_BATCHES = 700, TIME_ENTRY_BYTES = 12 };
+static const char LONG_TIME_INDEX[] = "/data/logs/topic-3/00000000000000000000.timeindex";
+
+/* Returns a log whose closed first segment has an index entry for almost every batch. The batch at
+ * offset i has the timestamp 1000 + 10 i. */
+static struct log_fixture *open_log_with_long_index(void)
+{
+    struct log_fixture *fx = fixture_new(9);
+    fx->config.segment_bytes = 1 << 20;
+    fx->config.index_interval_bytes = 1;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < LONG_INDEX_BATCHES; i++) {
+        assert_int_equal(fixture_append_at(fx, 1, 1500, -1, 1000 + i * 10), 0);
+    }
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
+    assert_true(fx->log->segment_count == 2 && fx->log->segments[0]->flushed);
+    return fx;
+}
+
+/* A search that read the unreadable end of the index would fall back to scanning the segment. */
+static void test_long_time_index_is_bisected(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log_with_long_index();
+    for (int i = 0; i < LONG_INDEX_BATCHES; i++) {
+        assert_int_equal(look_up(fx, 1000 + i * 10, INT64_MAX), i);
+        assert_int_equal(look_up(fx, 991 + i * 10, INT64_MAX), i);
+    }
+    sim_disk_make_unreadable(fx->node, LONG_TIME_INDEX, 620 * TIME_ENTRY_BYTES, TIME_ENTRY_BYTES);
+    uint64_t reads = sim_disk_segment_reads(fx->node);
+    assert_int_equal(look_up(fx, 1000 + 330 * 10, INT64_MAX), 330);
+    assert_in_range(sim_disk_segment_reads(fx->node) - reads, 1, 3);
+    assert_int_equal(fx->dir->damage_stats.rebuilt_files, 0);
+    fixture_free(fx);
+}
+
+/* The index is read in blocks of 128 entries. */
+static void test_damage_where_index_blocks_meet(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log_with_long_index();
+    for (int at = 255 * TIME_ENTRY_BYTES; at < 257 * TIME_ENTRY_BYTES; at++) {
+        for (int i = 254; i < 261; i++) {
+            LOCAL_BYTES(intact);
+            assert_true(sim_disk_get(fx->node, LONG_TIME_INDEX, &intact));
+            assert_true(sim_disk_flip(fx->node, LONG_TIME_INDEX, at, (uint8_t)(1 << i % 8)));
+            assert_int_equal(look_up(fx, 1000 + i * 10, INT64_MAX), i);
+            assert_true(fixture_run(fx, 1000));
+            sim_disk_put(fx->node, LONG_TIME_INDEX, intact.data, intact.size);
+        }
+    }
+    assert_true(fx->dir->damage_stats.rebuilt_files > 0);
+    fixture_free(fx);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +338,8 @@ TEST_MAIN()
         cmocka_unit_test(test_failure_where_the_log_begins),
         cmocka_unit_test(test_nothing_between_start_and_end),
         cmocka_unit_test(test_short_time_index),
+        cmocka_unit_test(test_long_time_index_is_bisected),
+        cmocka_unit_test(test_damage_where_index_blocks_meet),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
