@@ -26,6 +26,7 @@ struct image *image_clone(const struct image *image)
         clone->tables[table] = pmap_clone(&image->tables[table]);
         clone->unreadable_rows[table] = pmap_clone(&image->unreadable_rows[table]);
     }
+    clone->acls_by_resource = pmap_clone(&image->acls_by_resource);
     clone->broker_index = pmap_clone(&image->broker_index);
     clone->replica_bytes = pmap_clone(&image->replica_bytes);
     clone->pending = NULL;
@@ -56,6 +57,7 @@ static void clear(struct image *image)
         pmap_clear(&image->tables[table]);
         pmap_clear(&image->unreadable_rows[table]);
     }
+    pmap_clear(&image->acls_by_resource);
     pmap_clear(&image->broker_index);
     pmap_clear(&image->replica_bytes);
     for (size_t i = 0; i < image->pending_count; i++) {
@@ -82,6 +84,7 @@ bool image_free_slice(struct image *image, int64_t *items_left)
                             &image->collisions,
                             &image->configs,
                             &image->broker_index,
+                            &image->acls_by_resource,
                             &image->entries[IMAGE_ACL],
                             &image->entries[IMAGE_SCRAM],
                             &image->entries[IMAGE_TOKEN],

@@ -62,6 +62,7 @@ struct image {
     struct pmap configs;
     struct pmap features;
     struct pmap entries[IMAGE_ENTRY_KINDS];
+    struct pmap acls_by_resource;           /* the same values as entries[IMAGE_ACL] */
     struct pmap tables[STORED_TABLE_COUNT]; /* the readable rows */
     struct pmap unreadable_rows[STORED_TABLE_COUNT];
     struct pmap broker_index;  /* maps brokers to partitions; see partitions_by_broker.c */

@@ -162,6 +162,27 @@ static void entry_remove(struct apply_ctx *ctx, const struct image_entry *like)
     }
 }
 
+/* Builds a key of image.acls_by_resource in `key`, which the caller frees. */
+static struct pmap_key resource_key(struct wire_str name, const char *principal,
+                                    const struct uuid *id, struct bytes *key)
+{
+    bytes_append(key, name.data, (size_t)name.size);
+    bytes_append(key, "", 1);
+    bytes_append(key, principal, strlen(principal) + 1);
+    bytes_append(key, id->bytes, sizeof id->bytes);
+    return (struct pmap_key){key->data, key->size};
+}
+
+static void remove_from_resource(struct image *image, const struct uuid *id)
+{
+    const struct acl *acl = image_acl(image, id);
+    if (acl != NULL) {
+        LOCAL_BYTES(key);
+        pmap_remove(&image->acls_by_resource,
+                    resource_key(wire_str(acl->resource_name), acl->principal, id, &key));
+    }
+}
+
 enum err apply_acl(struct apply_ctx *ctx, const void *msg)
 {
     const struct access_control_entry_record *record = msg;
@@ -174,6 +195,12 @@ enum err apply_acl(struct apply_ctx *ctx, const void *msg)
                                  .resource_name = copy_text(node, record->resource_name),
                                  .principal = copy_text(node, record->principal),
                                  .host = copy_text(node, record->host)};
+    LOCAL_BYTES(key);
+    remove_from_resource(ctx->image, &record->id);
+    node->value.refs++;
+    pmap_put(&ctx->image->acls_by_resource,
+             resource_key(record->resource_name, node->pub.acl.principal, &record->id, &key),
+             &node->value);
     entry_put(ctx, node);
     return ERR_NONE;
 }
@@ -181,6 +208,7 @@ enum err apply_acl(struct apply_ctx *ctx, const void *msg)
 enum err apply_remove_acl(struct apply_ctx *ctx, const void *msg)
 {
     const struct remove_access_control_entry_record *record = msg;
+    remove_from_resource(ctx->image, &record->id);
     entry_remove(ctx, &(struct image_entry){.kind = IMAGE_ACL, .acl.id = record->id});
     return ERR_NONE;
 }
@@ -341,7 +369,10 @@ struct image_iterator image_iterate_entries(const struct image *image, enum imag
     return ITERATOR_OF(&image->entries[kind], KEY_TEXT("", 0), entry_node);
 }
 
-struct image_iterator image_iterate_acls(const struct image *image, const struct uuid *from)
+struct image_iterator image_iterate_acls(const struct image *image, struct wire_str resource_name,
+                                         const char *principal, const struct uuid *id)
 {
-    return ITERATOR_OF(&image->entries[IMAGE_ACL], KEY_UUID(from), entry_node);
+    LOCAL_BYTES(key);
+    return ITERATOR_OF(&image->acls_by_resource, resource_key(resource_name, principal, id, &key),
+                       entry_node);
 }

@@ -116,10 +116,9 @@ size_t image_entry_count(const struct image *image, enum image_entry_kind kind);
 struct image_iterator image_iterate_entries(const struct image *image, enum image_entry_kind kind);
 #define FOR_EACH_ENTRY(item, image, kind)                                                          \
     IMAGE_LOOP(image_entry, item, image_iterate_entries(image, kind))
-/* Visits the ACLs whose id is `from` or follows it in byte order. */
-struct image_iterator image_iterate_acls(const struct image *image, const struct uuid *from);
-#define FOR_EACH_ACL_FROM(item, image, from)                                                       \
-    IMAGE_LOOP(image_entry, item, image_iterate_acls(image, from))
+/* Visits the ACLs by resource name, principal and id, each in byte order, from these values on. */
+struct image_iterator image_iterate_acls(const struct image *image, struct wire_str resource_name,
+                                         const char *principal, const struct uuid *id);
 
 /* A reference keeps an entry alive independently of any image, for example in an index. Both
  * functions accept NULL, and may be called only on the event-loop thread. */

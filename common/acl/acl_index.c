@@ -157,27 +157,6 @@ void acl_index_remove(struct acl_index *index, const struct acl *acl)
     }
 }
 
-static void visit_entries(const struct pattern *pattern, const struct acl *filter,
-                          void (*visit)(void *ctx, const struct acl *acl), void *ctx)
-{
-    const struct sorted *entries = &pattern->entries;
-    size_t start = 0;
-    size_t end = entries->count;
-    if (filter->principal != NULL) {
-        struct wire_str principal = wire_str(filter->principal);
-        start = end = upper_bound(entries, principal);
-        while (value_before(entries, start, principal) != NULL) {
-            start--;
-        }
-    }
-    for (size_t i = start; i < end; i++) {
-        const struct entry *entry = entries->slots[i].value;
-        if (acl_filter_matches(filter, &entry->acl)) {
-            visit(ctx, &entry->acl);
-        }
-    }
-}
-
 /* Returns the pattern of the longest prefix of `name`, or NULL, and shortens `name` for the next
  * call. Each prefix is also a prefix of the greatest key that is at most `name`, so the search can
  * shorten the name to what it shares with that key. */
@@ -198,39 +177,6 @@ static const struct pattern *next_prefix(const struct sorted *prefixes, struct w
         }
     }
     return NULL;
-}
-
-void acl_index_each(const struct acl_index *index, const struct acl *filter,
-                    void (*visit)(void *ctx, const struct acl *acl), void *ctx)
-{
-    for (int i = 0; i < ACL_RESOURCE_TYPES * KINDS; i++) {
-        const struct sorted *patterns = &index->patterns[i / KINDS][i % KINDS];
-        struct wire_str name = wire_str(filter->resource_name);
-        const struct pattern *pattern;
-        if (name.size < 0 || i % KINDS == WILDCARD) {
-            for (size_t k = 0; k < patterns->count; k++) {
-                visit_entries(patterns->slots[k].value, filter, visit, ctx);
-            }
-        } else if (i % KINDS == PREFIX && filter->pattern_type == ACL_MATCH) {
-            while ((pattern = next_prefix(patterns, &name)) != NULL) {
-                visit_entries(pattern, filter, visit, ctx);
-            }
-        } else if ((pattern = find(patterns, name)) != NULL) {
-            visit_entries(pattern, filter, visit, ctx);
-        }
-    }
-}
-
-static void count_match(void *ctx, UNUSED const struct acl *acl)
-{
-    ++*(size_t *)ctx;
-}
-
-size_t acl_index_count(const struct acl_index *index, const struct acl *filter)
-{
-    size_t count = 0;
-    acl_index_each(index, filter, count_match, &count);
-    return count;
 }
 
 struct search {

@@ -14,10 +14,6 @@ void acl_index_free(struct acl_index *index);
 void acl_index_add(struct acl_index *index, const struct acl *acl);
 /* Removes the ACL that was added with the same id, pattern and principal, if there is one. */
 void acl_index_remove(struct acl_index *index, const struct acl *acl);
-/* Visits the ACLs that match a filter. ACLs with the same resource pattern are adjacent. */
-void acl_index_each(const struct acl_index *index, const struct acl *filter,
-                    void (*visit)(void *ctx, const struct acl *acl), void *ctx);
-size_t acl_index_count(const struct acl_index *index, const struct acl *filter);
 
 /* An operation that a client wants to perform. */
 struct acl_action {

@@ -56,17 +56,14 @@ static void check_decision(const struct model *model, const struct acl *line)
                          .permission_type = ACL_ANY,
                          .resource_name = line->resource_name};
     enum acl_outcome expected = ACL_NO_ACL_FOUND;
-    size_t matches = 0;
     for (const struct acl *acl = model->acls; acl < model->acls + model->count; acl++) {
         if (acl_filter_matches(&filter, acl)) {
             enum acl_outcome outcome = !applies(acl, &action)              ? ACL_NOT_GRANTED
                                        : acl->permission_type == ACL_ALLOW ? ACL_ALLOWED
                                                                            : ACL_DENIED;
             expected = outcome > expected ? outcome : expected;
-            matches++;
         }
     }
-    ASSERT(acl_index_count(model->index, &filter) == matches);
     ASSERT(acl_index_decide(model->index, &action).outcome == expected);
     ASSERT(acl_index_allows_any(model->index, &action) || expected != ACL_ALLOWED);
     ASSERT(!acl_index_allows_all(model->index, &action) || expected == ACL_ALLOWED);
@@ -74,14 +71,12 @@ static void check_decision(const struct model *model, const struct acl *line)
 
 static void remove_matches(struct model *model, const struct acl *filter)
 {
-    size_t remaining = model->count - acl_index_count(model->index, filter);
     for (size_t i = model->count; i-- > 0;) {
         if (acl_filter_matches(filter, &model->acls[i])) {
             acl_index_remove(model->index, &model->acls[i]);
             model->acls[i] = model->acls[--model->count];
         }
     }
-    ASSERT(model->count == remaining && acl_index_count(model->index, filter) == 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

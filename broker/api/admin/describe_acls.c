@@ -1,6 +1,6 @@
 /* DescribeAcls (KIP-140) lists the committed ACLs that match a filter, by resource pattern. */
 #include "broker/api/handlers.h"
-#include "broker/metadata/security_entries.h"
+#include "broker/metadata/acl_search.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/describe_acls.h"
 
@@ -48,13 +48,16 @@ static void list_acls(struct request *request, void *message)
     const struct describe_acls_request *body = request->body;
     const struct image *image = request_image(request);
     struct acl filter = ACL_FILTER_OF(&request->arena, body);
-    const struct acl **matches =
-        arena_array(&request->arena, image_entry_count(image, IMAGE_ACL) + 1, sizeof(struct acl *));
+    const struct acl **matches = NULL;
     size_t count = 0;
-    FOR_EACH_ENTRY(entry, image, IMAGE_ACL) {
+    struct acl_search search = acl_search_begin(image, &filter, NULL);
+    for (const struct image_entry *entry; (entry = acl_search_next(&search)) != NULL;) {
         if (acl_filter_matches(&filter, &entry->acl)) {
-            matches[count++] = &entry->acl;
+            *ARENA_PUSH(&request->arena, matches, count) = &entry->acl;
         }
+    }
+    if (count == 0) {
+        return;
     }
     qsort(matches, count, sizeof(struct acl *), by_pattern);
     struct listing listing = {.response = message};

@@ -5,9 +5,9 @@
  */
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/security/user_groups.h"
+#include "broker/metadata/acl_search.h"
 #include "broker/metadata/release_level.h"
-#include "broker/metadata/security_entries.h"
-#include "common/acl/acl_index.h"
+#include "common/acl/acl_groups.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/access_control_entry_record.h"
 #include "common/wire/messages/create_acls.h"
@@ -20,32 +20,22 @@
 enum { MATCHES_MAX = 10 * CONTROLLER_RECORDS_PER_CALL_MAX };
 /* A filter without a resource name is compared with every ACL. */
 enum { COMPARISONS_MAX = 2000000 };
-/* A search of the index may visit all ACLs of one resource, so it counts as several items. */
+/* Beginning a search costs as much as several of its steps. */
 enum { SEARCH_ITEMS = 8 };
 
-/* A request first indexes the stored ACLs that it can affect. That takes one pass over the image,
- * however many elements the request has. */
 struct progress {
     struct controller *controller;
     struct acl *elements; /* The request's ACLs or filters. */
     size_t count;
-    size_t examined;
-    struct name_set resource_names;
-    bool includes_patterns;     /* A MATCH filter also finds prefixes and the wildcard. */
-    const struct acl **unnamed; /* The filters for any resource name. */
-    size_t unnamed_count;
-    size_t unnamed_capacity;
-    size_t unnamed_matches;
-    struct uuid next_id; /* The stored ACL at which the pass continues. */
-    bool is_indexed;
-    struct acl_index *index;
     size_t handled;
+    /* The stored ACL at which the current element's search continues, or NULL. A reference. */
+    const struct image_entry *next;
+    struct name_set created; /* The ACLs that a CreateAcls request has added so far. */
     /* The remaining fields are for DeleteAcls. */
     struct arena *arena;
-    struct delete_acls_response_filter_result *result; /* The result of the current filter. */
     size_t match_count;
     struct name_set ids;
-    const struct acl **matched; /* The distinct ACLs to delete. */
+    struct acl *matched; /* The distinct ACLs to delete. */
     size_t matched_count;
     size_t matched_capacity;
     size_t deleted;
@@ -54,13 +44,10 @@ struct progress {
 static void release_progress(void *state)
 {
     struct progress *p = state;
-    name_set_free(&p->resource_names);
+    image_entry_unref(p->next);
     name_set_free(&p->ids);
-    mem_free((void *)p->unnamed);
-    mem_free((void *)p->matched);
-    if (p->index != NULL) {
-        acl_index_free(p->index);
-    }
+    mem_free(p->matched);
+    name_set_free(&p->created);
 }
 
 static size_t acl_bytes(const struct acl *acl)
@@ -70,51 +57,32 @@ static size_t acl_bytes(const struct acl *acl)
            (acl->host != NULL ? strlen(acl->host) : 0);
 }
 
-static bool add_candidate(struct progress *p, const struct image_entry *entry)
+/* Begins the search for the current element, or continues that of the last slice. */
+static struct acl_search open_search(struct progress *p)
 {
-    enum { COMPARISONS_PER_ITEM = 100 };
-    if (!task_may_continue(p->controller, (size_t)entry->record.size)) {
-        p->next_id = entry->acl.id;
-        return false;
-    }
-    task_count_items(p->controller, (int64_t)(p->unnamed_count / COMPARISONS_PER_ITEM));
-    const char *name = entry->acl.resource_name;
-    bool matches =
-        ARRAY_ANY(item, p->unnamed, p->unnamed_count, acl_filter_matches(*item, &entry->acl));
-    p->unnamed_matches += matches;
-    bool is_pattern = entry->acl.pattern_type != ACL_LITERAL || strcmp(name, "*") == 0;
-    if (matches || (is_pattern && p->includes_patterns) ||
-        name_set_has(&p->resource_names, name, strlen(name))) {
-        acl_index_add(p->index, &entry->acl);
-    }
-    /* The candidates so far are enough to reject a request that matches too many ACLs. */
-    return p->unnamed_matches <= CONTROLLER_RECORDS_PER_CALL_MAX;
+    task_count_items(p->controller, SEARCH_ITEMS);
+    return acl_search_begin(p->controller->image, &p->elements[p->handled],
+                            p->next != NULL ? &p->next->acl : NULL);
 }
 
-/* Returns false if the slice is full first. */
-static bool index_candidates(struct progress *p)
+/* Returns NULL at the end of the search. If the slice is full first, it also sets p->next. A search
+ * that continues takes at least one step, however small the slices are. */
+static const struct acl *next_match(struct progress *p, struct acl_search *search)
 {
-    while (p->examined < p->count &&
-           task_may_continue(p->controller, acl_bytes(&p->elements[p->examined]))) {
-        const struct acl *filter = &p->elements[p->examined++];
-        const char *name = filter->resource_name;
-        if (name != NULL) {
-            p->includes_patterns |= filter->pattern_type == ACL_MATCH;
-            (void)name_set_add(&p->resource_names, name, strlen(name));
-        } else if (acl_validate_filter(filter) == NULL) {
-            *MEM_PUSH(p->unnamed, p->unnamed_count, p->unnamed_capacity) = filter;
+    bool must_step = p->next != NULL;
+    image_entry_unref(p->next);
+    p->next = NULL;
+    for (const struct image_entry *entry; (entry = acl_search_next(search)) != NULL;) {
+        if (!must_step && !task_may_continue(p->controller, (size_t)entry->record.size)) {
+            p->next = image_entry_ref(entry);
+            return NULL;
+        }
+        must_step = false;
+        if (acl_filter_matches(search->filter, &entry->acl)) {
+            return &entry->acl;
         }
     }
-    if (!p->is_indexed && !task_is_paused(p->controller)) {
-        struct uuid from = p->next_id;
-        FOR_EACH_ACL_FROM(entry, p->controller->image, &from) {
-            if (!add_candidate(p, entry)) {
-                break;
-            }
-        }
-        p->is_indexed = !task_is_paused(p->controller);
-    }
-    return p->is_indexed;
+    return NULL;
 }
 
 static void begin_progress(struct progress *p, struct controller *controller, struct api_call *call,
@@ -124,7 +92,6 @@ static void begin_progress(struct progress *p, struct controller *controller, st
     p->arena = call->arena;
     p->elements = arena_array(call->arena, count, sizeof *p->elements);
     p->count = count;
-    p->index = acl_index_new();
 }
 
 /* Returns false after rejecting the request if ACLs are disabled or it has too many elements. */
@@ -240,21 +207,36 @@ static bool begin_creation(struct progress *p, struct controller *controller, st
     return accept_codes(call, p->elements, count);
 }
 
+/* Returns false if the request has already created the same ACL. */
+static bool remember_creation(struct progress *p, const struct acl *acl)
+{
+    LOCAL_BYTES(key);
+    bytes_printf(&key, "%d %d %d %d %zu %zu %s%s%s", acl->resource_type, acl->pattern_type,
+                 acl->operation, acl->permission_type, strlen(acl->resource_name),
+                 strlen(acl->principal), acl->resource_name, acl->principal, acl->host);
+    return name_set_add(&p->created, key.data, key.size);
+}
+
 void create_acls_handle(struct controller *controller, struct api_call *call,
                         struct record_list *records)
 {
     struct create_acls_response *response = call->response;
     struct progress *p = task_state(controller, sizeof *p, release_progress);
-    if ((p->index == NULL && !begin_creation(p, controller, call)) || !index_candidates(p)) {
+    if (p->controller == NULL && !begin_creation(p, controller, call)) {
         return;
     }
     while (p->handled < p->count &&
            task_may_continue(controller, acl_bytes(&p->elements[p->handled]))) {
         const struct acl *acl = &p->elements[p->handled];
-        struct create_acls_response_result *result = &response->results.items[p->handled++];
+        struct create_acls_response_result *result = &response->results.items[p->handled];
         *result = validate_creation(controller->image, acl);
-        task_count_items(controller, SEARCH_ITEMS);
-        if (result->error_code != KAFKA_NONE || acl_index_count(p->index, acl) > 0) {
+        struct acl_search search = open_search(p);
+        bool is_new = result->error_code == KAFKA_NONE && next_match(p, &search) == NULL;
+        if (p->next != NULL) {
+            return;
+        }
+        p->handled++;
+        if (!is_new) {
             continue;
         }
         struct err_text why;
@@ -263,8 +245,7 @@ void create_acls_handle(struct controller *controller, struct api_call *call,
         }
         if (result->error_code != KAFKA_NONE) {
             result->error_message = wire_str(arena_strdup(call->arena, why.text));
-        } else {
-            acl_index_add(p->index, acl);
+        } else if (remember_creation(p, acl)) {
             add_creation_record(controller, acl, records);
             controller_audit(controller, call, "created the ACL \"%s\"",
                              acl_format(acl, call->arena));
@@ -283,27 +264,29 @@ void delete_acls_reject(struct api_call *call, enum kafka_error error, const cha
     }
 }
 
-static void add_match(void *ctx, const struct acl *acl)
+static void add_match(struct progress *p, struct acl acl,
+                      struct delete_acls_response_filter_result *result)
 {
-    struct progress *p = ctx;
-    struct delete_acls_response_filter_result *result = p->result;
-    result->matching_acls.items[result->matching_acls.count++] =
-        (struct delete_acls_response_matching_acl){
-            .error_message = WIRE_STR_NULL,
-            .resource_type = acl->resource_type,
-            .resource_name = wire_str(arena_strdup(p->arena, acl->resource_name)),
-            .pattern_type = acl->pattern_type,
-            .principal = wire_str(arena_strdup(p->arena, acl->principal)),
-            .host = wire_str(arena_strdup(p->arena, acl->host)),
-            .operation = acl->operation,
-            .permission_type = acl->permission_type};
-    if (name_set_add(&p->ids, &acl->id, sizeof acl->id)) {
+    acl.resource_name = arena_strdup(p->arena, acl.resource_name);
+    acl.principal = arena_strdup(p->arena, acl.principal);
+    acl.host = arena_strdup(p->arena, acl.host);
+    *PUSH_ITEM(p->arena, result->matching_acls) =
+        (struct delete_acls_response_matching_acl){.error_message = WIRE_STR_NULL,
+                                                   .resource_type = acl.resource_type,
+                                                   .resource_name = wire_str(acl.resource_name),
+                                                   .pattern_type = acl.pattern_type,
+                                                   .principal = wire_str(acl.principal),
+                                                   .host = wire_str(acl.host),
+                                                   .operation = acl.operation,
+                                                   .permission_type = acl.permission_type};
+    if (name_set_add(&p->ids, &acl.id, sizeof acl.id)) {
         *MEM_PUSH(p->matched, p->matched_count, p->matched_capacity) = acl;
     }
-    task_count_items(p->controller, 1);
+    p->match_count++;
 }
 
-/* Fills in the result of a filter. Returns false if the filters match too many ACLs. */
+/* Adds to the result of a filter, until the slice is full. Returns false if the filters match too
+ * many ACLs. */
 static bool find_matches(struct progress *p, const struct acl *filter,
                          struct delete_acls_response_filter_result *result)
 {
@@ -312,16 +295,14 @@ static bool find_matches(struct progress *p, const struct acl *filter,
         result->error_code = KAFKA_INVALID_REQUEST;
         return true;
     }
-    size_t count = acl_index_count(p->index, filter);
-    p->match_count += count;
-    if (count > CONTROLLER_RECORDS_PER_CALL_MAX || p->match_count > MATCHES_MAX) {
-        return false;
+    struct acl_search search = open_search(p);
+    for (const struct acl *acl; (acl = next_match(p, &search)) != NULL;) {
+        add_match(p, *acl, result);
+        if (p->matched_count > CONTROLLER_RECORDS_PER_CALL_MAX || p->match_count > MATCHES_MAX) {
+            return false;
+        }
     }
-    ITEMS_RESERVE_EXACT(p->arena, result->matching_acls, count);
-    p->result = result;
-    acl_index_each(p->index, filter, add_match, p);
-    task_count_items(p->controller, SEARCH_ITEMS);
-    return p->matched_count <= CONTROLLER_RECORDS_PER_CALL_MAX;
+    return true;
 }
 
 /* Returns false after rejecting the request. */
@@ -357,7 +338,7 @@ void delete_acls_handle(struct controller *controller, struct api_call *call,
 {
     struct delete_acls_response *response = call->response;
     struct progress *p = task_state(controller, sizeof *p, release_progress);
-    if ((p->index == NULL && !begin_deletion(p, controller, call)) || !index_candidates(p)) {
+    if (p->controller == NULL && !begin_deletion(p, controller, call)) {
         return;
     }
     for (; p->handled < p->count; p->handled++) {
@@ -371,10 +352,13 @@ void delete_acls_handle(struct controller *controller, struct api_call *call,
                         "use narrower filters");
             return;
         }
+        if (p->next != NULL) {
+            return;
+        }
     }
     while (p->deleted < p->matched_count &&
-           task_may_continue(controller, acl_bytes(p->matched[p->deleted]))) {
-        const struct acl *acl = p->matched[p->deleted++];
+           task_may_continue(controller, acl_bytes(&p->matched[p->deleted]))) {
+        const struct acl *acl = &p->matched[p->deleted++];
         struct remove_access_control_entry_record record = {.id = acl->id};
         record_list_add(records, RECORD_REMOVE_ACCESS_CONTROL_ENTRY, 0, &record);
         controller_audit(controller, call, "deleted the ACL \"%s\"", acl_format(acl, call->arena));
