@@ -230,6 +230,11 @@ static bool is_acks_zero(int16_t api_key, const void *body)
     return api_key == WIRE_PRODUCE && ((const struct produce_request *)body)->acks == 0;
 }
 
+static int64_t record_bytes_of(const struct call *call)
+{
+    return call->request.moves_records && !call->is_acks_zero ? call->request_bytes : 0;
+}
+
 static void transmit(struct client_conn *c, struct call *call)
 {
     struct buf *frame = call->frame;
@@ -249,6 +254,7 @@ void client_conn_send_pending(struct client_conn *c)
             transmit(c, call);
         } else { /* The request has timed out, and was reported as not sent. */
             c->outstanding--;
+            c->unanswered_record_bytes -= record_bytes_of(call);
             buf_unref(call->frame);
             mem_free(call);
         }
@@ -278,9 +284,8 @@ enum err client_call_send(struct client_conn *c, struct call *call, const void *
     call->is_acks_zero = is_acks_zero(call->api->key, body);
     call->frame = buf_copy(out.bytes.data, out.bytes.size);
     call->request_bytes = (int64_t)out.bytes.size;
-    if (call->request.moves_records) {
-        deadline_ms += call->request_bytes * 1000 / c->send_rate;
-    }
+    c->unanswered_record_bytes += record_bytes_of(call);
+    deadline_ms += c->unanswered_record_bytes * 1000 / c->send_rate;
     heap_push(&c->due, &call->due, deadline_ms);
     c->outstanding++;
     if (c->sasl != NULL && !call->is_handshake) {
@@ -450,6 +455,7 @@ static enum err handle_frame(struct client_conn *c, struct buf *frame, int64_t n
     }
     list_remove(&call->node);
     c->outstanding--;
+    c->unanswered_record_bytes -= record_bytes_of(call);
     update_send_rate(c, call, now_ms);
     bool awaited = heap_node_linked(&call->due);
     if (awaited) {

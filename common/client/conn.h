@@ -35,7 +35,8 @@ enum { CLIENT_MAX_THROTTLE_MS = 120000 }; /* The longest throttle that a request
  *
  * The progress of a request cannot be observed, because the kernel and a tunnel accept megabytes at
  * once. A request therefore gets the time that it needs at the send rate, or at a fraction of the
- * rate that the previous large request on the connection has shown. */
+ * rate that the previous large request on the connection has shown. Every request also gets the
+ * time of the records that were sent before it and have no response yet. */
 enum { CLIENT_MIN_RECEIVE_RATE = 4 << 10, CLIENT_MIN_SEND_RATE = 16 << 10 };
 
 struct client_result {

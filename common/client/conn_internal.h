@@ -39,6 +39,7 @@ struct client_conn {
     int64_t last_receive_ms;
     int64_t send_rate; /* the bytes per second that a request with `moves_records` is expected to
                           reach */
+    int64_t unanswered_record_bytes; /* The size of such requests; a new one travels behind them. */
     bool waits_out_throttles;
     int64_t throttled_until_ms;
     int64_t handshake_deadline_ms;
