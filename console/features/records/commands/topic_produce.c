@@ -1,3 +1,4 @@
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -19,7 +20,7 @@
 #include "console/features/records/scan/topic_client.h"
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
-enum { MAX_ENCODED_BYTES = 16 << 20 };
+enum { MAX_ENCODED_BYTES = 16 << 20, MAX_QUEUED_BYTES = 24 << 20 };
 /* Fewer keys that fit no hash may all be test records, or date from before the topic grew. */
 enum { MIN_CONTRADICTING_KEYS = 20 };
 
@@ -34,10 +35,14 @@ struct produce {
     struct record_decoder *schemas;
     struct partitioner_choice choice; /* Its text is empty until the choice has been made. */
     struct record_header headers[QUERY_MAX_TERMS];
-    struct message *pending; /* The records point into the arguments or the input buffer. */
+    struct message *pending; /* The records point into the arguments or `parsed`. */
     size_t pending_count;
     size_t pending_capacity;
-    int64_t completed; /* The length of the prefix of the input that has been produced. */
+    int64_t accepted;
+    int64_t completed;   /* The length of the prefix of the input that has been produced. */
+    size_t queued_bytes; /* The memory of the chunks that the producer has. */
+    bool is_waiting;     /* The loop runs until a chunk ends. */
+    bool shows_progress;
     struct err_text input_error;
 
     /* JSON and input with a schema are read twice: to validate all, and to produce. */
@@ -49,16 +54,21 @@ struct produce {
     int64_t line_number;
 };
 
+/* Records that have been given to the producer. */
+struct chunk {
+    struct produce *produce;
+    struct message *records;
+    size_t count;
+    int64_t preceding; /* The number of earlier records in the input. */
+    struct arena arena;
+    size_t bytes;
+};
+
 static volatile sig_atomic_t interrupted;
 
 static void on_signal(int number)
 {
     interrupted = number;
-}
-
-static void on_done(void *session)
-{
-    session_stop(session);
 }
 
 static bool has_failed(const struct produce *p)
@@ -67,15 +77,55 @@ static bool has_failed(const struct produce *p)
            record_producer_result(p->producer)->error.text[0] != '\0';
 }
 
-static void flush(struct produce *p)
+static void show_progress(const struct produce *p)
 {
-    record_producer_settings(p->producer)->partitioner = p->choice.partitioner;
-    record_producer_send(p->producer, p->pending, p->pending_count, on_done, &p->session);
-    session_run(&p->session);
-    for (size_t i = 0; i < p->pending_count && p->pending[i].offset >= 0; i++) {
+    if (p->shows_progress) {
+        fprintf(stderr, "%10" PRId64 " %s\r", p->spool != NULL ? p->line_number : p->completed,
+                p->spool != NULL ? "checked" : "records");
+    }
+}
+
+static void on_chunk_done(void *ctx)
+{
+    struct chunk *chunk = ctx;
+    struct produce *p = chunk->produce;
+    bool continues_prefix = p->completed == chunk->preceding;
+    for (size_t i = 0; continues_prefix && i < chunk->count && chunk->records[i].offset >= 0; i++) {
         p->completed++;
     }
-    p->pending_count = 0;
+    p->queued_bytes -= chunk->bytes;
+    arena_free(&chunk->arena);
+    mem_free(chunk->records);
+    mem_free(chunk);
+    show_progress(p);
+    if (p->is_waiting) {
+        session_stop(&p->session);
+    }
+}
+
+static void wait_for_chunks(struct produce *p, size_t queued_bytes_max)
+{
+    p->is_waiting = true;
+    while (p->queued_bytes > queued_bytes_max) {
+        session_run(&p->session);
+    }
+    p->is_waiting = false;
+}
+
+/* Gives the pending records to the producer, and waits only if it has too many. */
+static void flush(struct produce *p)
+{
+    size_t bytes =
+        sizeof(struct chunk) + p->parsed.used_bytes + p->pending_capacity * sizeof *p->pending;
+    struct chunk *chunk = MEM_NEW(struct chunk, p, p->pending, p->pending_count,
+                                  p->accepted - (int64_t)p->pending_count, p->parsed, bytes);
+    p->pending = NULL;
+    p->pending_count = p->pending_capacity = 0;
+    p->parsed = (struct arena){};
+    p->queued_bytes += bytes;
+    record_producer_settings(p->producer)->partitioner = p->choice.partitioner;
+    record_producer_send(p->producer, chunk->records, chunk->count, on_chunk_done, chunk);
+    wait_for_chunks(p, MAX_QUEUED_BYTES);
 }
 
 /* Samples the topic when the first record needs a hash. */
@@ -113,7 +163,7 @@ static bool encode(struct produce *p, struct message *m, const char *schemas[MES
                 return ERR_FAIL(error, false, "interrupted");
             }
             uv_sleep(RECORD_DECODER_POLL_MS);
-            uv_update_time(&p->session.loop);
+            uv_run(&p->session.loop, UV_RUN_NOWAIT);
         }
     }
     return e == ERR_NONE;
@@ -124,6 +174,7 @@ static void accept_record(struct produce *p, const struct message *m, struct wir
     if (has_failed(p)) {
         return;
     }
+    p->accepted += p->spool == NULL;
     if (p->options->dry_run) {
         p->completed++;
     } else if (p->spool != NULL) {
@@ -143,8 +194,7 @@ static void add_record(struct produce *p, struct wire_bytes line)
                         .headers = p->headers,
                         .header_count = r->headers.count};
     struct err_text error;
-    int64_t number =
-        p->spool != NULL ? p->line_number : p->completed + (int64_t)p->pending_count + 1;
+    int64_t number = p->spool != NULL ? p->line_number : p->accepted + 1;
     /* A setting in console.ini is also meant for other commands. */
     const struct target *target = &p->options->target;
     bool has_protobuf_option =
@@ -302,6 +352,9 @@ static void produce_items(struct produce *p, struct input_splitter *input, bool 
     input->is_json = p->is_json;
     for (struct wire_bytes item; !has_failed(p) && input_splitter_next(input, is_whole, &item);) {
         p->line_number = input->item_line;
+        if (p->spool == NULL && item.size > 0) { /* The record outlives the input buffer. */
+            item.data = arena_dup(&p->parsed, item.data, (size_t)item.size);
+        }
         (p->is_json ? add_json_record : add_line)(p, item);
         /* A schema's defaults can make a large record from a short line. */
         if (p->parsed.used_bytes > MAX_ENCODED_BYTES) {
@@ -310,6 +363,17 @@ static void produce_items(struct produce *p, struct input_splitter *input, bool 
     }
     release_records(p);
     input_splitter_discard(input);
+}
+
+/* Keeps the requests moving until the input has more, or no record is left to produce. libuv could
+ * watch the input only by making it non-blocking, which affects the other programs that share it.
+ */
+static void wait_for_input(struct produce *p, int fd)
+{
+    struct pollfd input = {.fd = fd, .events = POLLIN};
+    do {
+        uv_run(&p->session.loop, UV_RUN_NOWAIT);
+    } while (p->queued_bytes > 0 && !has_failed(p) && poll(&input, 1, 1) == 0);
 }
 
 /* Appends the data of one read(), and returns its size. Returns -1 after setting the error. */
@@ -333,8 +397,9 @@ static void produce_file(struct produce *p, int fd)
 {
     struct input_splitter input = {0};
     struct bytes *buffer = &input.buffer;
-    bool shows_progress = isatty(STDERR_FILENO) && !isatty(fd);
-    if (isatty(fd)) {
+    bool is_typed = isatty(fd);
+    p->shows_progress = isatty(STDERR_FILENO) && !is_typed;
+    if (is_typed) {
         fprintf(stderr, "Type one record per line. Press Ctrl+D to finish.\n");
     }
     for (ssize_t size = 1; size > 0 && !has_failed(p) && (size = read_more(p, fd, buffer)) >= 0;) {
@@ -345,9 +410,12 @@ static void produce_file(struct produce *p, int fd)
         if (p->has_format) {
             produce_items(p, &input, size == 0);
         }
-        if (shows_progress) {
-            fprintf(stderr, "%10" PRId64 " %s\r", p->line_number,
-                    p->spool != NULL ? "checked" : "records");
+        if (is_typed) {
+            wait_for_chunks(p, 0);
+        }
+        wait_for_input(p, fd);
+        if (p->spool != NULL || p->options->dry_run) {
+            show_progress(p);
         }
     }
     bytes_free(buffer);
@@ -372,9 +440,11 @@ static void produce_input(struct produce *p)
 static void produce_all(struct produce *p)
 {
     const struct options *o = p->options;
-    /* The first signal lets the records in flight finish, so that their outcome is known. */
+    /* The first signal lets the records that have been read finish, so that their outcome is known.
+     */
     struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
     flush(p); /* Check that the topic exists before the user starts typing. */
+    wait_for_chunks(p, 0);
     if (has_failed(p) ||
         !write_guard_allows(o, record_producer_client(p->producer)->cluster_id, &p->input_error)) {
         return;
@@ -395,6 +465,7 @@ static void produce_all(struct produce *p)
     if (p->pending_count > 0 && !has_failed(p)) {
         flush(p);
     }
+    wait_for_chunks(p, 0);
 }
 
 static int report(const struct produce *p)

@@ -2,34 +2,43 @@
 
 #include <uv.h>
 
+#include "common/base/list.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/init_producer_id.h"
 #include "common/wire/messages/produce.h"
 #include "console/base/clock.h"
 #include "console/client/admin_client.h"
 #include "console/core/change_journal/change_journal.h"
+#include "console/features/records/scan/partition_queue.h"
 #include "console/features/records/scan/topic_client.h"
 
 enum {
-    MAX_BATCH_BYTES = 512 << 10,
-    MAX_PRODUCE_VERSION = 12, /* Later versions identify topics only by id. */
-    RETRY_MS = 200
+    MAX_BATCH_BYTES = 1000000, /* Just below the default of max.message.bytes. */
+    MAX_PRODUCE_VERSION = 12,  /* Later versions identify topics only by id. */
+    RETRY_MS = 200,
+    /* New records wait for newer metadata than this, which shows added partitions, and a topic that
+     * was created again. */
+    METADATA_MAX_AGE_MS = 100
 };
 
-struct partition_queue {
-    int32_t sequence; /* The sequence number of the record `first`. */
-    size_t first; /* The index of the first record that has not been acknowledged, or `count`. */
-    struct bytes batch; /* Kept unchanged for retries; empty between batches. */
-    int32_t batch_records;
-    size_t uncompressed_bytes;
-    bool is_in_flight;
-    bool maybe_written; /* An earlier attempt may have appended the batch. */
+/* The records of one record_producer_send(). */
+struct submission {
+    struct list link;
+    struct message *messages;
+    size_t count;
+    size_t unacknowledged;
+    struct queued_record *queued; /* NULL until the records have their partitions. */
+    void (*done)(void *ctx);
+    void *ctx;
 };
 
 struct produce_call {
+    struct list link;
     struct record_producer *producer;
     struct produce_request body;
-    struct produce_request_topic topic;
+    struct produce_request_topic topic; /* Its partitions are in ascending order. */
+    struct queued_batch **batches;      /* One for each of those partitions. */
+    struct arena arena;
 };
 
 struct record_producer {
@@ -37,7 +46,11 @@ struct record_producer {
     const struct target *target;
     char *topic;
     struct topic_client client;
-    bool has_fresh_leaders;
+    bool has_fresh_leaders; /* No request has failed since the last metadata. */
+    bool awaits_metadata;   /* The submissions without partitions need newer metadata. */
+    uint64_t metadata_ms;
+    bool is_asking; /* A request for metadata or a producer id is in flight. */
+    struct init_producer_id_request id_request;
     struct change_journal *journal; /* NULL until the first batch is due. */
     struct produce_settings settings;
     int64_t producer_id;
@@ -46,18 +59,14 @@ struct record_producer {
     int32_t partition_count;
     struct produce_result result;
 
-    struct message *messages;
-    size_t *next; /* For each record, the index of the next one of its partition, or `count`. */
-    size_t count;
+    struct list unassigned; /* The submissions whose records have no partitions yet. */
+    struct list assigned;   /* The earlier ones. */
     size_t unacknowledged;
-    bool partitioned;
+    uint64_t retry_at_ms;
     uint64_t deadline_ms; /* Failures are retried until then. */
     bool is_retrying;
-    void (*done)(void *ctx);
-    void *ctx;
 
-    struct arena request;
-    int calls_in_flight;
+    struct list calls;
     size_t max_batch_bytes;
 };
 
@@ -66,6 +75,11 @@ static void advance(uv_timer_t *timer);
 static void proceed(struct record_producer *p)
 {
     uv_timer_start(&p->timer, advance, 0, 0);
+}
+
+static bool has_failed(const struct record_producer *p)
+{
+    return p->result.error.text[0] != '\0';
 }
 
 static void restart_deadline(struct record_producer *p)
@@ -83,11 +97,8 @@ static void fail(struct record_producer *p, bool retriable, const char *why)
         p->deadline_ms = MAX(p->deadline_ms, uv_now(p->timer.loop) + left_ms);
         p->is_retrying = true;
     }
-    if (retriable && uv_now(p->timer.loop) < p->deadline_ms) {
-        uv_timer_start(&p->timer, advance, RETRY_MS, 0);
-        return;
-    }
-    if (p->result.error.text[0] == '\0') {
+    p->retry_at_ms = uv_now(p->timer.loop) + RETRY_MS;
+    if (!has_failed(p) && (!retriable || uv_now(p->timer.loop) >= p->deadline_ms)) {
         p->result.timed_out = retriable;
         err_set(&p->result.error, "%s", why);
     }
@@ -115,6 +126,7 @@ static void on_metadata(void *ctx, const struct admin_result *result)
 {
     struct record_producer *p = ctx;
     struct err_text error;
+    p->is_asking = false;
     enum err e = topic_client_update(&p->client, result, &error);
     if (e != ERR_NONE) {
         fail(p, e == ERR_BUSY || (e == ERR_NOT_FOUND && p->settings.is_in_action), error.text);
@@ -122,9 +134,11 @@ static void on_metadata(void *ctx, const struct admin_result *result)
     }
     p->queues = mem_realloc(p->queues, (size_t)p->client.partition_count * sizeof *p->queues);
     while (p->partition_count < p->client.partition_count) {
-        p->queues[p->partition_count++] = (struct partition_queue){.first = p->count};
+        p->queues[p->partition_count++] = (struct partition_queue){};
     }
     p->has_fresh_leaders = true;
+    p->awaits_metadata = false;
+    p->metadata_ms = uv_now(p->timer.loop);
     proceed(p);
 }
 
@@ -132,6 +146,7 @@ static void on_producer_id(void *ctx, const struct client_result *result)
 {
     struct record_producer *p = ctx;
     const struct init_producer_id_response *response = result->response;
+    p->is_asking = false;
     if (response == NULL || response->error_code != KAFKA_NONE || response->producer_id < 0) {
         fail_request(p, result, response == NULL ? KAFKA_NONE : response->error_code,
                      wire_str("no producer id was assigned"));
@@ -144,27 +159,31 @@ static void on_producer_id(void *ctx, const struct client_result *result)
 
 static void request_producer_id(struct record_producer *p)
 {
-    struct init_producer_id_request *body = arena_alloc(&p->request, sizeof *body);
+    struct init_producer_id_request *body = &p->id_request;
     wire_defaults(&wire_init_producer_id_request, body);
     body->transactional_id = WIRE_STR_NULL;
     struct client_request request =
         client_request_of(WIRE_INIT_PRODUCER_ID, body, p->client.timeout_ms, on_producer_id, p);
+    p->is_asking = true;
     admin_client_send(p->client.admin, cluster_any(), &request);
 }
 
-/* Records without a key share one available partition, which keeps them in order. */
-static void assign_partitions(struct record_producer *p)
+static void request_metadata(struct record_producer *p)
 {
-    int32_t keyless = (int32_t)(p->producer_id % p->partition_count);
+    p->is_asking = true;
+    topic_client_refresh(&p->client, on_metadata, p);
+}
+
+/* Records without a key share one available partition, which keeps them in order. */
+static void assign_partitions(struct record_producer *p, struct submission *s)
+{
+    int32_t keyless = (int32_t)(MAX(p->producer_id, 0) % p->partition_count);
     for (int32_t i = 0; i < p->partition_count && p->client.leaders[keyless] < 0; i++) {
         keyless = (keyless + 1) % p->partition_count;
     }
-    for (int32_t i = 0; i < p->partition_count; i++) {
-        p->queues[i].first = p->count;
-    }
-    p->next = mem_realloc(p->next, p->count * sizeof *p->next);
-    for (size_t i = p->count; i-- > 0;) {
-        struct message *m = &p->messages[i];
+    s->queued = mem_array(s->count + 1, sizeof *s->queued);
+    for (size_t i = 0; i < s->count; i++) {
+        struct message *m = &s->messages[i];
         if (m->partition == ANY_PARTITION) {
             m->partition = m->key.raw.size < 0
                                ? keyless
@@ -176,52 +195,34 @@ static void assign_partitions(struct record_producer *p)
                     (int)m->partition, (int)p->partition_count - 1);
             return;
         }
-        p->next[i] = p->queues[m->partition].first;
-        p->queues[m->partition].first = i;
+        s->queued[i] = (struct queued_record){.message = m, .owner = s};
+        partition_queue_add(&p->queues[m->partition], &s->queued[i]);
     }
-    p->partitioned = true;
 }
 
-static void build_batch(struct record_producer *p, struct partition_queue *q)
+static struct submission *oldest_of(const struct list *submissions)
 {
-    struct batch_builder builder;
-    int64_t now_ms = clock_ms();
-    batch_builder_init(&builder);
-    builder.producer_id = p->producer_id;
-    builder.producer_epoch = p->producer_epoch;
-    builder.base_sequence = q->sequence;
-    /* A copied record may fit into max.message.bytes only if it is compressed again. */
-    builder.codec = p->messages[q->first].codec;
-    for (size_t i = q->first; i < p->count; i = p->next[i]) {
-        const struct message *m = &p->messages[i];
-        if (builder.count > 0 &&
-            batch_builder_size(&builder) + message_bytes(m) > p->max_batch_bytes) {
-            break;
-        }
-        batch_builder_add(&builder, p->settings.keeps_timestamps ? m->timestamp_ms : now_ms,
-                          m->key.raw, m->value.raw, m->headers, m->header_count);
-    }
-    q->batch_records = builder.count;
-    q->uncompressed_bytes = batch_builder_size(&builder);
-    enum err e = batch_build(&builder, &q->batch, NULL);
-    ASSERT(e == ERR_NONE); /* Callers limit a record to far less than 2 GiB. */
-    batch_builder_free(&builder);
+    return list_empty(submissions) ? NULL
+                                   : CONTAINER_OF(submissions->next, struct submission, link);
 }
 
-static void acknowledge_batch(struct record_producer *p, struct partition_queue *q,
-                              int64_t base_offset)
+static void acknowledge_batch(struct record_producer *p, int32_t partition, int64_t base_offset)
 {
-    for (int32_t i = 0; i < q->batch_records; i++) {
-        p->result.offset = p->messages[q->first].offset = base_offset + i;
-        q->first = p->next[q->first];
+    struct partition_queue *q = &p->queues[partition];
+    const struct queued_batch *batch = q->batches[0];
+    /* Later records on other partitions must not keep a failing partition from timing out. */
+    if (batch->first->owner == oldest_of(&p->assigned)) {
+        restart_deadline(p);
     }
-    q->sequence = (int32_t)(((int64_t)q->sequence + q->batch_records) & INT32_MAX);
-    q->maybe_written = false;
-    bytes_free(&q->batch);
-    p->unacknowledged -= (size_t)q->batch_records;
-    p->result.partition = (int32_t)(q - p->queues);
-    p->result.produced += q->batch_records;
-    restart_deadline(p);
+    struct queued_record *record = batch->first;
+    for (int32_t i = 0; i < batch->record_count; i++, record = record->next) {
+        p->result.offset = record->message->offset = base_offset + i;
+        ((struct submission *)record->owner)->unacknowledged--;
+    }
+    p->unacknowledged -= (size_t)batch->record_count;
+    p->result.partition = partition;
+    p->result.produced += batch->record_count;
+    partition_queue_acknowledge(q, (int64_t)uv_now(p->timer.loop));
 }
 
 static bool can_follow_append(enum kafka_error code)
@@ -233,73 +234,92 @@ static bool can_follow_append(enum kafka_error code)
 
 static void count_unknown(struct record_producer *p)
 {
-    p->result.unknown = 0;
-    for (const struct partition_queue *q = p->queues; q < p->queues + p->partition_count; q++) {
-        p->result.unknown += q->is_in_flight || q->maybe_written ? q->batch_records : 0;
+    p->result.unknown =
+        ARRAY_SUM(int64_t, q, p->queues, p->partition_count, partition_queue_count_unknown(q));
+}
+
+/* Only the oldest batch gets a verdict. A later one usually fails because of its predecessor, and
+ * its retry returns the offset if it has been appended. */
+static void end_attempt(struct record_producer *p, struct queued_batch *batch,
+                        const struct produce_response_partition_response *entry,
+                        const struct client_result *result)
+{
+    bool is_oldest = batch == p->queues[entry->index].batches[0];
+    if (is_oldest && entry->error_code == KAFKA_NONE && entry->base_offset >= 0) {
+        acknowledge_batch(p, entry->index, entry->base_offset);
+        return;
+    }
+    batch->state = QUEUED_BATCH_FAILED;
+    batch->maybe_written |= !result->not_sent && can_follow_append(entry->error_code);
+    if (is_oldest && entry->error_code == KAFKA_MESSAGE_TOO_LARGE && batch->record_count > 1) {
+        p->max_batch_bytes = MIN(p->max_batch_bytes, batch->uncompressed_bytes / 2);
+        batch->state = QUEUED_BATCH_TOO_LARGE;
+    } else if (is_oldest) {
+        fail_request(p, result, entry->error_code, entry->error_message);
     }
 }
 
-static void end_attempt(struct record_producer *p, int32_t partition,
-                        const struct client_result *result)
+static void free_call(struct produce_call *call)
 {
-    struct partition_queue *q = &p->queues[partition];
-    const struct produce_response *response = result->response;
-    struct produce_response_partition_response entry = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR};
-    int32_t count = response != NULL && response->responses.count == 1
-                        ? response->responses.items->partition_responses.count
-                        : 0;
-    for (int32_t i = 0; i < count; i++) {
-        if (response->responses.items->partition_responses.items[i].index == partition) {
-            entry = response->responses.items->partition_responses.items[i];
-            break;
-        }
-    }
-    q->is_in_flight = false;
-    q->maybe_written =
-        q->maybe_written || (!result->not_sent && can_follow_append(entry.error_code));
-    if (entry.error_code == KAFKA_NONE && entry.base_offset >= 0) {
-        acknowledge_batch(p, q, entry.base_offset);
-    } else if (entry.error_code == KAFKA_MESSAGE_TOO_LARGE && q->batch_records > 1) {
-        p->max_batch_bytes = MIN(p->max_batch_bytes, q->uncompressed_bytes / 2);
-        bytes_free(&q->batch);
-    } else {
-        fail_request(p, result, entry.error_code, entry.error_message);
-    }
+    arena_free(&call->arena);
+    mem_free(call);
 }
 
 static void on_produced(void *ctx, const struct client_result *result)
 {
     struct produce_call *call = ctx;
     struct record_producer *p = call->producer;
-    for (int32_t i = 0; i < call->topic.partition_data.count; i++) {
-        end_attempt(p, call->topic.partition_data.items[i].index, result);
+    const struct produce_response *response = result->response;
+    const struct produce_request_partition *sent = call->topic.partition_data.items;
+    int32_t count = call->topic.partition_data.count;
+    struct produce_response_partition_response *entries =
+        arena_array(&call->arena, (size_t)count, sizeof *entries);
+    for (int32_t i = 0; i < count; i++) {
+        entries[i].index = sent[i].index;
+        entries[i].error_code = KAFKA_UNKNOWN_SERVER_ERROR;
     }
+    if (response != NULL && response->responses.count == 1) {
+        FOR_EACH_ITEM(entry, response->responses.items->partition_responses) {
+            int32_t at = BISECT(i, count, sent[i].index < entry->index);
+            if (at < count && sent[at].index == entry->index) {
+                entries[at] = *entry;
+            }
+        }
+    }
+    for (int32_t i = 0; i < count; i++) {
+        end_attempt(p, call->batches[i], &entries[i], result);
+    }
+    list_remove(&call->link);
+    free_call(call);
     count_unknown(p);
-    p->calls_in_flight--;
-    uv_timer_start(&p->timer, advance, p->has_fresh_leaders ? 0 : RETRY_MS, 0);
+    proceed(p);
 }
 
-static void send_to_leader(struct record_producer *p, int32_t leader)
+static bool is_ready(const struct record_producer *p, int32_t partition)
 {
-    struct produce_call *call = arena_alloc(&p->request, sizeof *call);
-    struct produce_request_partition *entries =
-        arena_array(&p->request, (size_t)p->partition_count, sizeof *entries);
-    int32_t count = 0;
-    for (int32_t i = 0; i < p->partition_count; i++) {
-        struct partition_queue *q = &p->queues[i];
-        if (q->first == p->count || p->client.leaders[i] != leader) {
-            continue;
+    return partition_queue_is_ready(&p->queues[partition], p->client.leaders[partition],
+                                    (int64_t)uv_now(p->timer.loop));
+}
+
+/* Sends one batch of each partition, from `first` on, that has the same leader and is ready. */
+static void send_to_leader(struct record_producer *p, int32_t first)
+{
+    int32_t leader = p->client.leaders[first];
+    struct batch_options options = {p->producer_id, p->producer_epoch,
+                                    p->settings.keeps_timestamps ? -1 : clock_ms(),
+                                    p->max_batch_bytes};
+    struct produce_call *call = MEM_NEW(struct produce_call, .producer = p);
+    size_t count = 0;
+    for (int32_t i = first; i < p->partition_count; i++) {
+        if (p->client.leaders[i] == leader && is_ready(p, i)) {
+            struct queued_batch *batch = partition_queue_take(&p->queues[i], leader, &options);
+            *ARENA_PUSH(&call->arena, call->batches, count) = batch;
+            *PUSH_ITEM(&call->arena, call->topic.partition_data) =
+                (struct produce_request_partition){
+                    i, {batch->bytes.data, (int32_t)batch->bytes.size, NULL}, NULL};
         }
-        if (q->batch.size == 0) {
-            build_batch(p, q);
-        }
-        q->is_in_flight = true;
-        entries[count++] = (struct produce_request_partition){
-            i, {q->batch.data, (int32_t)q->batch.size, NULL}, NULL};
     }
-    call->producer = p;
-    call->topic = (struct produce_request_topic){.name = wire_str(p->topic),
-                                                 .partition_data = {entries, count}};
+    call->topic.name = wire_str(p->topic);
     call->body = (struct produce_request){.transactional_id = WIRE_STR_NULL,
                                           .acks = -1,
                                           .timeout_ms = (int32_t)p->client.timeout_ms,
@@ -308,53 +328,93 @@ static void send_to_leader(struct record_producer *p, int32_t leader)
         client_request_of(WIRE_PRODUCE, &call->body, p->client.timeout_ms, on_produced, call);
     request.max_version = MAX_PRODUCE_VERSION;
     request.moves_records = true;
-    p->calls_in_flight++;
+    list_push(&p->calls, &call->link);
     admin_client_send(p->client.admin, cluster_broker(leader), &request);
 }
 
-/* Sends the next batch of every partition, in one request to each leader. */
 static void send_batches(struct record_producer *p)
 {
     for (int32_t i = 0; i < p->partition_count; i++) {
-        if (p->queues[i].first == p->count || p->queues[i].is_in_flight) {
-            continue;
-        }
-        if (p->client.leaders[i] < 0) {
+        if (p->client.leaders[i] < 0 && is_ready(p, i)) {
             fail(p, true, TEXT_FORMAT("partition %d has no leader", (int)i));
-        } else {
-            send_to_leader(p, p->client.leaders[i]);
+        }
+        while (p->client.leaders[i] >= 0 && is_ready(p, i)) {
+            send_to_leader(p, i);
         }
     }
     count_unknown(p);
 }
 
+static void begin_change(struct record_producer *p)
+{
+    const char *source = p->settings.source;
+    struct unplanned_change change = {"produce",
+                                      TEXT_FORMAT("Produce records to %s%s%s", p->topic,
+                                                  source[0] != '\0' ? " from " : "", source),
+                                      "produced records cannot be withdrawn", p->client.cluster_id,
+                                      .bootstrap = p->target->bootstrap};
+    p->journal = change_journal_begin_direct(&change, &p->result.error);
+}
+
+/* Takes the next step towards putting the records of a submission into their queues. */
+static void admit(struct record_producer *p, struct submission *s)
+{
+    if (p->awaits_metadata) {
+        request_metadata(p);
+    } else if (s->count > 0 && p->producer_id < 0) {
+        request_producer_id(p);
+    } else {
+        list_remove(&s->link);
+        list_push(&p->assigned, &s->link);
+        assign_partitions(p, s);
+        if (s->count > 0 && !has_failed(p) && p->journal == NULL && !p->settings.is_in_action) {
+            begin_change(p);
+        }
+        proceed(p);
+    }
+}
+
+static void free_submission(struct submission *s)
+{
+    mem_free(s->queued);
+    mem_free(s);
+}
+
+/* The callback may free the producer, so it comes last. */
+static void complete(struct record_producer *p, struct submission *s)
+{
+    struct submission ended = *s;
+    list_remove(&s->link);
+    free_submission(s);
+    restart_deadline(p);
+    proceed(p);
+    ended.done(ended.ctx);
+}
+
+/* After a failure, the producer waits for the requests in flight and RETRY_MS, and then continues
+ * with new metadata. */
 static void advance(uv_timer_t *timer)
 {
     struct record_producer *p = timer->data;
-    if (p->calls_in_flight > 0) {
+    uint64_t now_ms = uv_now(timer->loop);
+    bool is_idle = list_empty(&p->calls) && !p->is_asking;
+    while (!has_failed(p) && p->has_fresh_leaders && !p->is_asking && !list_empty(&p->unassigned)) {
+        admit(p, oldest_of(&p->unassigned));
+    }
+    struct submission *oldest = oldest_of(list_empty(&p->assigned) ? &p->unassigned : &p->assigned);
+    if (oldest == NULL) {
         return;
     }
-    arena_free(&p->request);
-    if (p->result.error.text[0] != '\0' || (p->unacknowledged == 0 && p->has_fresh_leaders)) {
-        p->done(p->ctx);
-    } else if (!p->has_fresh_leaders) {
-        topic_client_refresh(&p->client, on_metadata, p);
-    } else if (p->producer_id < 0) {
-        request_producer_id(p);
-    } else if (!p->partitioned) {
-        assign_partitions(p);
-        proceed(p);
-    } else if (p->journal == NULL && !p->settings.is_in_action) {
-        const char *source = p->settings.source;
-        struct unplanned_change change = {"produce",
-                                          TEXT_FORMAT("Produce records to %s%s%s", p->topic,
-                                                      source[0] != '\0' ? " from " : "", source),
-                                          "produced records cannot be withdrawn",
-                                          p->client.cluster_id, .bootstrap = p->target->bootstrap};
-        p->journal = change_journal_begin_direct(&change, &p->result.error);
-        proceed(p);
-    } else {
+    if (has_failed(p) ? is_idle : oldest->queued != NULL && oldest->unacknowledged == 0) {
+        complete(p, oldest);
+    } else if (has_failed(p) || (!p->has_fresh_leaders && !is_idle)) {
+        return;
+    } else if (p->has_fresh_leaders) {
         send_batches(p);
+    } else if (now_ms < p->retry_at_ms) {
+        uv_timer_start(timer, advance, p->retry_at_ms - now_ms, 0);
+    } else {
+        request_metadata(p);
     }
 }
 
@@ -370,6 +430,9 @@ struct record_producer *record_producer_new(struct uv_loop_s *loop, const struct
         mem_free(p);
         return NULL;
     }
+    list_init(&p->unassigned);
+    list_init(&p->assigned);
+    list_init(&p->calls);
     uv_timer_init(loop, &p->timer);
     p->timer.data = p;
     return p;
@@ -381,13 +444,15 @@ void record_producer_send(struct record_producer *p, struct message *messages, s
     for (size_t i = 0; i < count; i++) {
         messages[i].offset = -1;
     }
-    p->messages = messages;
-    p->count = p->unacknowledged = count;
-    p->partitioned = p->has_fresh_leaders = false;
-    p->done = done;
-    p->ctx = ctx;
     uv_update_time(p->timer.loop);
-    restart_deadline(p);
+    if (list_empty(&p->assigned) && list_empty(&p->unassigned)) {
+        restart_deadline(p);
+    }
+    struct submission *s = MEM_NEW(struct submission, .messages = messages, .count = count,
+                                   .unacknowledged = count, .done = done, .ctx = ctx);
+    list_push(&p->unassigned, &s->link);
+    p->unacknowledged += count;
+    p->awaits_metadata |= uv_now(p->timer.loop) - p->metadata_ms > METADATA_MAX_AGE_MS;
     proceed(p);
 }
 
@@ -424,7 +489,7 @@ char *record_producer_describe(const struct record_producer *p, char out[TEXT_MA
 {
     char text[TEXT_MAX] = "";
     describe_counts(p, text);
-    if (p->result.error.text[0] != '\0') {
+    if (has_failed(p)) {
         text_add(text, "; failed: %s", p->result.error.text);
     }
     return text_sanitize(text, out);
@@ -450,12 +515,17 @@ void record_producer_free(struct record_producer *p)
     describe_counts(p, what);
     change_journal_end_direct(p->journal, outcome, what);
     topic_client_free(&p->client);
-    arena_free(&p->request);
+    list_splice(&p->assigned, &p->unassigned);
+    LIST_DRAIN(s, &p->assigned, struct submission, link) {
+        free_submission(s);
+    }
+    LIST_DRAIN(call, &p->calls, struct produce_call, link) {
+        free_call(call);
+    }
     for (int32_t i = 0; i < p->partition_count; i++) {
-        bytes_free(&p->queues[i].batch);
+        partition_queue_free(&p->queues[i]);
     }
     mem_free(p->queues);
-    mem_free(p->next);
     mem_free(p->topic);
     uv_close((uv_handle_t *)&p->timer, on_closed);
 }

@@ -1,4 +1,4 @@
-/* Produces records to one topic with acks=all, one batch per partition at a time.
+/* Produces records to one topic with acks=all. Each partition keeps the order of its records.
  *
  * The producer is idempotent (KIP-98), so retrying after a leader change or a lost response writes
  * no duplicates. Nothing is sent until the change journal and the audit log record it. They receive
@@ -44,7 +44,8 @@ void record_producer_free(struct record_producer *p);
  * ANY_PARTITION is replaced with the key's partition, and `offset` is left negative for each record
  * that was not acknowledged. With `count` 0, only checks that the topic exists.
  *
- * `done` runs once, later, and may free the producer. Do not send again after an error. */
+ * Further sends may follow at once. Their `done` callbacks run once each, later and in order, and
+ * may free the producer. After an error, nothing more is sent. */
 void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
                           void (*done)(void *ctx), void *ctx);
 const struct produce_result *record_producer_result(const struct record_producer *p);
