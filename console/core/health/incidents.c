@@ -98,6 +98,7 @@ struct incident {
 struct fault {
     enum fault_type type;
     int32_t node;
+    int32_t reporter; /* Of the event that began it, or MODEL_NO_BROKER. */
     struct incident *incident;
 };
 
@@ -128,6 +129,10 @@ static bool can_join(const struct incident *to, const struct model_event *e)
 {
     enum role role = rule_of(e)->role;
     if (to == NULL) {
+        return false;
+    }
+    /* Otherwise the stop of a drained broker would take the time and the moves of its drain. */
+    if (role == ROLE_BEGINS && to->open_faults == 0 && to->summary->kind == HISTORY_HEALING) {
         return false;
     }
     bool has_recovered = to->open_faults == 0 && to->recovery != NULL;
@@ -277,6 +282,31 @@ static void end_fault(struct incident *incident, const struct model_event *e)
     incident->recovery = rule_of(e)->role != ROLE_ENDS ? NULL : adds_nothing ? last : e;
 }
 
+/* Returns true if `e` leaves no node that could report the end of the fault. An unregistered broker
+ * is not expected back, although the replicas that it still has stay missing. A new process does
+ * not know which of its links had failed, and reports those that still fail again. */
+static bool is_void_after(const struct fault *f, const struct model_event *e)
+{
+    static const char unregistered[] = "unregistered broker ";
+    if (e->kind == HISTORY_CHANGE && starts_with(e->what, unregistered)) {
+        int64_t broker = strtol(e->what + strlen(unregistered), NULL, 10);
+        return (f->node == broker && f->type != FAULT_ISR) ||
+               (f->reporter == broker && f->type == FAULT_LINK);
+    }
+    return e->kind == HISTORY_NODE_STARTED && f->reporter == e->node && f->type == FAULT_LINK;
+}
+
+static void end_void_faults(struct grouping *g, const struct model_event *e)
+{
+    for (int i = g->fault_count - 1; i >= 0; i--) {
+        if (is_void_after(&g->faults[i], e)) {
+            g->faults[i].incident->open_faults--;
+            g->faults[i].incident->recovery = e;
+            ARRAY_REMOVE(g->faults, g->fault_count, i, 1);
+        }
+    }
+}
+
 static void place_event(struct grouping *g, struct model_event *e)
 {
     const struct rule *rule = rule_of(e);
@@ -293,9 +323,10 @@ static void place_event(struct grouping *g, struct model_event *e)
         if (g->fault_count == MAX_FAULTS) {
             ARRAY_REMOVE(g->faults, g->fault_count, 0, 1);
         }
-        g->faults[g->fault_count++] = (struct fault){rule->fault, node, to};
+        g->faults[g->fault_count++] = (struct fault){rule->fault, node, e->reporter, to};
         to->open_faults++;
     }
+    end_void_faults(g, e);
     g->fenced_ms = e->kind == HISTORY_BROKER_FENCED ? e->at_ms : g->fenced_ms;
     e->incident = to->summary;
     e->next = NULL;
@@ -407,6 +438,7 @@ static void add_ending(char text[TEXT_MAX], const struct incident *incident)
         text_add(text, "; %s at %.*s",
                  is_replaced                    ? "replicas reassigned"
                  : end->kind == HISTORY_IN_SYNC ? "in sync again"
+                 : end->kind == HISTORY_CHANGE  ? "unregistered"
                                                 : "recovered",
                  (int)(strlen(when) - strlen(":00")), when);
     }

@@ -1,6 +1,7 @@
 #include "console/core/health/timeline_merge.h"
 
 #include "console/core/health/incidents.h"
+#include "console/core/health/planned_stops.h"
 #include "console/core/snapshot/fields.h"
 
 enum {
@@ -100,6 +101,7 @@ struct timeline *timeline_merge(const struct timeline *old, const struct model_e
     FOR_EACH_MUTABLE(e, t->events, count) {
         fields_copy(&t->arena, &event_fields, e);
     }
+    planned_stops_set_severities(t);
     incidents_group(t);
     return t;
 }

@@ -226,6 +226,88 @@ static void test_a_shutdown_in_batches_is_one_incident(UNUSED void **state)
           event(211, HISTORY_IN_SYNC, 2, 1));
 }
 
+static void test_a_stop_does_not_join_the_drain_before_it(UNUSED void **state)
+{
+    CHECK("[broker 4 3 leaders moved][broker 4 stopped; not recovered yet]",
+          event(0, HISTORY_HEALING, 0, 1), MOVED(1, 4, 3), event(9, HISTORY_BROKER_FENCED, 4, 1),
+          event(10, HISTORY_NODE_STOPPED, 4, 1));
+}
+
+static void test_an_unregistered_broker_is_not_awaited(UNUSED void **state)
+{
+    const char *request = "unregistered broker 4" BY("alice");
+    CHECK(TEXT_FORMAT("[broker 4 stopped; unregistered at 03:13][cluster %s]", request),
+          event(0, HISTORY_NODE_STOPPED, 4, 1), event(0, HISTORY_BROKER_FENCED, 4, 1),
+          change(60, request, 1));
+    CHECK(TEXT_FORMAT("[broker 4 fenced; not recovered yet][cluster %s]", request),
+          event(0, HISTORY_BROKER_FENCED, 4, 1), event(0, HISTORY_ISR_SHRANK, 4, 9),
+          change(60, request, 1));
+    CHECK(TEXT_FORMAT("[broker 3 stopped; not recovered yet][cluster %s]", request),
+          event(0, HISTORY_NODE_STOPPED, 3, 1), event(0, HISTORY_BROKER_FENCED, 3, 1),
+          change(60, request, 1));
+}
+
+static void test_a_failed_link_ends_with_the_process_that_reported_it(UNUSED void **state)
+{
+    struct model_event failed = event(0, HISTORY_LINK_FAILED, 3, 1);
+    failed.reporter = 1;
+    CHECK("[nodes 1,2 crashed; broker 3 unreachable; recovered at 03:13]", failed,
+          event(5, HISTORY_NODE_CRASHED, 1, 1), event(6, HISTORY_NODE_CRASHED, 2, 1),
+          event(60, HISTORY_NODE_STARTED, 1, 1), event(61, HISTORY_NODE_STARTED, 2, 1));
+    CHECK("[broker 2 crashed; broker 3 unreachable; not recovered yet]", failed,
+          event(5, HISTORY_NODE_CRASHED, 2, 1), event(60, HISTORY_NODE_STARTED, 2, 1));
+}
+
+/* The events between the first and the last arrive late, as those of a stopped controller do. */
+static enum model_health judge_last(const struct model_event *events, int count)
+{
+    const struct model_event ends[] = {events[0], events[count - 1]};
+    struct timeline *early = timeline_merge(NULL, ends, 2, &no_nodes, 100);
+    struct timeline *t = timeline_merge(early, events, count, &no_nodes, 100);
+    enum model_health severity = t->events[count - 1].incident->severity;
+    timeline_unref(early);
+    timeline_unref(t);
+    return severity;
+}
+
+#define IS_FAILURE(...)                                                                            \
+    (judge_last((struct model_event[]){__VA_ARGS__},                                               \
+                (int)ARRAY_LENGTH(((struct model_event[]){__VA_ARGS__}))) != MODEL_HEALTH_OK)
+
+static struct model_event warning(int seconds, enum history_kind kind, int32_t node)
+{
+    struct model_event e = event(seconds, kind, node, 1);
+    e.severity = MODEL_HEALTH_WARNING;
+    return e;
+}
+
+static void test_a_stop_in_maintenance_is_no_failure(UNUSED void **state)
+{
+    const struct model_event fenced = warning(60, HISTORY_BROKER_FENCED, 2);
+    const struct model_event shrank = warning(61, HISTORY_ISR_SHRANK, 2);
+    const struct model_event begin =
+        change(0, "began the evacuation of broker 2 for maintenance" BY("alice"), 1);
+    assert_false(IS_FAILURE(begin, fenced, shrank));
+    assert_false(IS_FAILURE(change(0, "began the maintenance of broker 2" BY("bob"), 1), fenced));
+    assert_true(IS_FAILURE(change(0, "began the evacuation of broker 2" BY("bob"), 1), fenced));
+    assert_true(IS_FAILURE(begin, warning(60, HISTORY_BROKER_FENCED, 3)));
+    assert_true(IS_FAILURE(begin, warning(59, HISTORY_NODE_CRASHED, 2), fenced));
+    assert_true(
+        IS_FAILURE(begin, change(9, "ended the maintenance of broker 2" BY("bob"), 1), fenced));
+    assert_true(IS_FAILURE(begin, change(9, "began the return of leaders to broker 2" BY("bob"), 1),
+                           fenced));
+}
+
+static void test_the_stop_of_a_drained_broker_is_no_failure(UNUSED void **state)
+{
+    const struct model_event fenced = warning(60, HISTORY_BROKER_FENCED, 4);
+    struct model_event drained = event(0, HISTORY_HEALING, 0, 1);
+    drained.what = "self-healing finished the drain of broker 4 after 12 moves of 2.6 MiB";
+    assert_false(IS_FAILURE(drained, fenced));
+    assert_true(IS_FAILURE(drained, fenced, warning(61, HISTORY_ISR_SHRANK, 4)));
+    assert_true(IS_FAILURE(drained, event(9, HISTORY_ISR_EXPANDED, 4, 1), fenced));
+}
+
 TEST_MAIN()
 {
     setenv("TZ", "UTC", 1);
@@ -243,6 +325,11 @@ TEST_MAIN()
         cmocka_unit_test(test_the_controllers_moves_belong_to_the_evacuation),
         cmocka_unit_test(test_a_move_has_only_what_its_user_requested),
         cmocka_unit_test(test_a_shutdown_in_batches_is_one_incident),
+        cmocka_unit_test(test_a_stop_does_not_join_the_drain_before_it),
+        cmocka_unit_test(test_an_unregistered_broker_is_not_awaited),
+        cmocka_unit_test(test_a_failed_link_ends_with_the_process_that_reported_it),
+        cmocka_unit_test(test_a_stop_in_maintenance_is_no_failure),
+        cmocka_unit_test(test_the_stop_of_a_drained_broker_is_no_failure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
