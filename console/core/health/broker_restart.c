@@ -116,6 +116,14 @@ static bool may_still_run(const struct model_broker *b, enum fetching fetching)
                                         : fetching != FETCHING_STOPPED;
 }
 
+/* A restart can fall between two probes, so that the console sees no refused connection. */
+static bool reports_new_process(const struct model *m, const struct model_broker *b)
+{
+    const struct link_report *report = links_find_report(m, b->id);
+    return report != nullptr && report->started_ms > broker_status_of(b)->read_ms &&
+           m->taken_ms - report->started_ms < RESTART_PROGRESS_MS;
+}
+
 /* Judges a broker that is fenced, missing or unresponsive. */
 static enum broker_step judge_absent(const struct model *m, const struct model_broker *b,
                                      struct broker_status *s)
@@ -128,7 +136,7 @@ static enum broker_step judge_absent(const struct model *m, const struct model_b
     bool is_down =
         refuses && (fetching == FETCHING_STOPPED || (fetching == FETCHING_UNKNOWN && !b->alive));
     w->has_refused |= refuses && !b->alive;
-    w->has_stopped |= is_down;
+    w->has_stopped |= is_down || (answers && reports_new_process(m, b));
     if (is_down) {
         w->disagrees_since_ms = 0;
         return BROKER_STEP_DOWN;

@@ -248,6 +248,20 @@ static void test_a_start_that_does_not_settle_is_a_fault(UNUSED void **state)
     expect_for(3, LISTED | IN_SYNC | FETCHES | REFUSES, "broker 3 is not responding");
 }
 
+static void test_a_restart_between_two_probes_is_a_start(UNUSED void **state)
+{
+    struct link_report reports[] = {*m->link_reports, {3, LINKS_READ, .started_ms = START_MS - 1}};
+    m->link_reports = arena_dup(&m->arena, reports, sizeof reports);
+    m->link_report_count = ARRAY_LENGTH(reports);
+    broker_status_set(m, &m->brokers[2])->read_ms = START_MS;
+    expect_for(1, HEALTHY, "");
+    expect_for(1, FETCHES | ANSWERS, "broker 3 is running, but fenced");
+    m->link_reports[1].started_ms = m->taken_ms;
+    expect_for(3, FETCHES | ANSWERS, "broker 3 is starting");
+    poll_for(RESTART_SETTLE_MS / POLL_MS, FETCHES | ANSWERS);
+    expect_for(1, FETCHES | ANSWERS, "broker 3 is running, but fenced");
+}
+
 static void test_a_long_start_asks_for_attention(UNUSED void **state)
 {
     stop_broker();
@@ -393,6 +407,7 @@ TEST_MAIN()
         CASE(test_a_blocked_port_is_named_during_a_start),
         CASE(test_a_start_without_the_controller_is_a_fault),
         CASE(test_a_start_that_does_not_settle_is_a_fault),
+        CASE(test_a_restart_between_two_probes_is_a_start),
         CASE(test_a_long_start_asks_for_attention),
         CASE(test_a_loop_of_failed_starts_asks_for_attention),
         CASE(test_a_long_stop_asks_for_attention),
