@@ -478,9 +478,11 @@ static void draw_entry(const struct ui *ui, const struct entry *e, struct screen
     const char *obstacle = find_obstacle(ui, e);
     const struct command *c = a->has_several_commands ? NULL : command_of_line(ui, a->line);
     int columns = screen_columns(s);
-    const char *note = obstacle != NULL             ? TEXT_FORMAT("(%s)", obstacle)
-                       : c != NULL && columns >= 80 ? TEXT_FORMAT(":%s", c->name)
-                                                    : "";
+    const char *note = obstacle != NULL            ? TEXT_FORMAT("(%s)", obstacle)
+                       : c == NULL || columns < 80 ? ""
+                       : command_is_available(c, COMMAND_AT_PROMPT)
+                           ? TEXT_FORMAT(":%s", c->name)
+                           : TEXT_FORMAT("in a shell: %s", c->name);
     if (e->input != INPUT_NONE) {
         screen_put(s, row, 1, obstacle != NULL ? STYLE_DIM : STYLE_KEY,
                    keys_name(keys_first(e->input), TEXT_BUFFER));

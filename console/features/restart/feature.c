@@ -2,6 +2,7 @@
 #include "console/core/feature.h"
 #include "console/core/text/command.h"
 #include "console/core/text/shared_options.h"
+#include "console/core/ui/row_actions.h"
 #include "console/features/restart/commands.h"
 #include "console/features/restart/conditions.h"
 
@@ -69,6 +70,16 @@ static const struct command commands[] = {
     {.name = nullptr},
 };
 
+/* These commands run only in a shell, so choosing a row shows the line to type there. */
+static const struct row_action menu[] = {
+    {KINDS(&object_broker), "restart it safely", "cluster restart --broker {numbers}",
+     .takes_marks = true, .position = 831},
+    {KINDS(&object_broker), "retire: remove it for good", .line = "broker retire {id}"},
+    {KINDS(&object_broker, &object_cluster), "restart all nodes, one at a time",
+     .line = "cluster restart"},
+    {.label = nullptr},
+};
+
 static const struct json_section json_sections[] = {
     {"cluster restart",
      .text = "An object.\n\n"
@@ -91,5 +102,6 @@ static const struct json_section json_sections[] = {
 const struct feature feature_restart = {
     .commands = commands,
     .conditions = restart_conditions,
+    .menu = menu,
     .json_sections = json_sections,
 };

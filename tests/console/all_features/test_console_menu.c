@@ -115,8 +115,8 @@ static void show_busy_cluster(void)
     static struct model_connect connect = {.connectors = &connector, .connector_count = 1};
     static struct model_backlog backlog = {.producer_id = 7};
     static struct shared_object cluster = {ACL_CLUSTER, .broker = MODEL_NO_BROKER};
-    static struct shared_entry note = {"n1", SHARED_NOTE, .author = {"User:a", "h", "a", 1},
-                                       .summary = "text", &cluster, 1};
+    static struct shared_entry note = {
+        "n1", SHARED_NOTE, .author = {"User:a", "h", "a", 1}, .summary = "text", &cluster, 1};
     static struct shared_entries shared = {.is_read = true, .items = &note, .count = 1};
     struct model *m = model_copy(model);
     struct model_group *g = model_find_group(m, "workers");
@@ -242,6 +242,10 @@ static bool choose_entry(const struct row_action *a)
         /* The change journal is empty here. test_undo.py previews the undo of a real change. */
         return ui.action.state == ACTION_PREVIEW || strstr(ui.message, "journal") != NULL;
     }
+    if (c != NULL && !command_is_available(c, COMMAND_AT_PROMPT)) {
+        return starts_with(ui.message,
+                           TEXT_FORMAT("run this command in a shell: barnabas %s", c->name));
+    }
     if (c != NULL && c->view != NULL) {
         return ui_view(&ui)->ops == c->view;
     }
@@ -353,6 +357,18 @@ static void test_an_unavailable_entry_gives_the_reason(UNUSED void **state)
     assert_true(shows("(this console is"));
     keys("\n");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
+}
+
+static void test_a_brokers_menu_leads_to_its_restart_and_retirement(UNUSED void **state)
+{
+    ui_show(&ui, model);
+    keys("2aretire");
+    assert_true(shows("in a shell: broker retire"));
+    keys("\n");
+    assert_string_equal(ui.message, "run this command in a shell: barnabas broker retire 1");
+    keys("  arestart\n");
+    assert_string_equal(ui.message,
+                        "run this command in a shell: barnabas cluster restart --broker 1,2");
 }
 
 static void test_apache_kafka_is_named_and_offers_only_what_it_has(UNUSED void **state)
@@ -574,6 +590,7 @@ TEST_MAIN()
         TEST(test_the_menu_never_passes_from_a_mark_to_the_cursor),
         TEST(test_the_menu_unmarks_and_opens_from_a_dialog),
         TEST(test_apache_kafka_is_named_and_offers_only_what_it_has),
+        TEST(test_a_brokers_menu_leads_to_its_restart_and_retirement),
         TEST(test_the_leader_key_evacuates_a_broker),
         TEST(test_the_leader_key_follows_the_brokers_state),
         TEST(test_a_missing_right_hides_the_key_and_refuses_the_command),
