@@ -492,6 +492,10 @@ static void add_command(const struct model *m, const struct model_broker *b, enu
         (void)explain_diverged_metadata(m, c);
     } else if (fault == EVACUATED) {
         advise_evacuated_broker(m, c);
+    } else if (fault == EMPTY && b->is_drained && planned_work_find(m) != NULL) {
+        /* A retirement marks its broker only after the drain. */
+        text_format(c->remedy, "wait, because ");
+        planned_work_describe(planned_work_find(m), c->remedy);
     } else if (fault == EMPTY) {
         broker_advice_add_for_empty(b, c->remedy);
     } else if (fault == PAUSED || fault == SLOW || fault == DISK_SLOW) {

@@ -10,6 +10,7 @@
 #include "console/core/change_journal/change_notices.h"
 #include "console/core/model/derive.h"
 #include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/shared_entries.h"
 #include "console/core/text/causes.h"
 #include "console/features/brokers/kinds.h"
 #include "console/features/changes/kinds.h"
@@ -21,6 +22,7 @@ static struct cluster_state cluster;
 static struct action action;
 static struct change_journal *journal;
 static struct err_text why;
+static struct shared_entry *running_change; /* Of another console, or NULL. */
 
 /* Twelve partitions are on brokers 2 and 1, and broker 4 is empty. */
 static int setup(void **state)
@@ -91,6 +93,10 @@ static bool health_says(const char *text)
     struct model *m = model_copy(polled);
     bool found = false;
     change_notices_apply(&notices, m);
+    if (running_change != NULL) {
+        m->shared = arena_alloc(&m->arena, sizeof *m->shared);
+        *m->shared = (struct shared_entries){.is_read = true, .items = running_change, .count = 1};
+    }
     model_freeze(m);
     for (int i = model_causes(m, causes) - 1; i >= 0; i--) {
         found |= strstr(TEXT_FORMAT("%s; %s", causes[i].what, causes[i].remedy), text) != NULL;
@@ -133,6 +139,20 @@ static void test_removal_of_a_broker(void **state)
     run_until_done(cluster.count);
     assert_true(health_says("it is drained; stop it, then run: barnabas broker unregister 1"));
     assert_false(health_says("broker fill"));
+    struct shared_object whole = {ACL_CLUSTER, .operations = 1 << ACL_ALTER};
+    struct shared_writer ann = {"User:ann", "h", "ann", 1};
+    running_change =
+        &(struct shared_entry){.id = "1",
+                               .kind = SHARED_CHANGE,
+                               .author = ann,
+                               .editor = ann,
+                               .summary = "{\"title\":\"Retire node 1\",\"procedure\":true}",
+                               .lease = SHARED_LEASE_HELD,
+                               .objects = &whole,
+                               .object_count = 1};
+    assert_true(health_says("broker 1 has no replicas; wait, because"));
+    assert_false(health_says("broker unregister"));
+    running_change = NULL;
     cluster.down = 1;
     assert_true(health_says("or run: barnabas broker retire 1 --confirm 1"));
     cluster.down = 4;
