@@ -186,7 +186,14 @@ static bool plan_resets(struct action_plan *plan, const struct action_spec *spec
     struct group_resets *resets = arena_alloc(&plan->arena, sizeof *resets);
     resets->items =
         arena_array(&plan->arena, (size_t)reset->group_count + 1, sizeof *resets->items);
-    text_add(plan->title, "Reset the offsets of the groups that match %s", TEXT_SAFE(spec->group));
+    text_add(plan->title, "Reset the offsets of the groups");
+    if (reset->path == NULL || strcmp(spec->group, "*") != 0) {
+        text_add(plan->title, " that match %s", TEXT_SAFE(spec->group));
+    }
+    if (reset->path != NULL) {
+        text_add(plan->title, " in ");
+        action_add_path(plan, reset->path);
+    }
     plan->phases = 1u << ACTION_PHASE_OFFSETS;
     plan->data = resets;
     for (int i = 0; i < reset->group_count; i++) {
