@@ -167,6 +167,13 @@ static struct overview_remedy choose_remedy(const struct model *m, const struct 
     return remedy;
 }
 
+static void add_causes(struct view *v, const struct overview_line *lines, int count)
+{
+    FOR_EACH(l, lines, count) {
+        table_add(&v->table, (struct row){{l->cause.what, OVERVIEW_CAUSE_ROW}, l, v->model});
+    }
+}
+
 static void load(struct view *v)
 {
     UNINITIALIZED struct model_cause causes[MODEL_MAX_CAUSES];
@@ -181,11 +188,17 @@ static void load(struct view *v)
         l->opens = detail_view(&l->cause);
         l->remedy = choose_remedy(v->model, l);
         l->note = problem_notes_find(v->model, &l->cause);
-        table_add(&v->table, (struct row){{l->cause.what, OVERVIEW_CAUSE_ROW}, l, v->model});
     }
+    /* The cursor follows the order of the rows, and the hand-over is drawn above the notices. */
+    int problems = 0;
+    while (problems < count && causes[problems].severity != MODEL_HEALTH_OK) {
+        problems++;
+    }
+    add_causes(v, o->lines, problems);
     if (v->is_on_screen) {
         add_handover(v, &o->handover_line);
     }
+    add_causes(v, o->lines + problems, count - problems);
     add_hot_partition(v, &o->hot_line);
     add_cluster_note(v, &o->note_line);
     add_totals(v, o->lines + o->cause_count);

@@ -242,8 +242,10 @@ static void explain_absence(const struct subject *s, struct group_explanation *o
              s->trigger != NULL && s->trigger->reason[0] == '\0'
                  ? ", or find out why they have stopped polling"
                  : "");
-    advice_add(out->remedy, "; if it is retired: barnabas group mute %s",
-               ADVICE_NAME(s->group->group));
+    if (!s->group->muted) {
+        advice_add(out->remedy, "; if it is retired: barnabas group mute %s",
+                   ADVICE_NAME(s->group->group));
+    }
 }
 
 static void explain_mirror(UNUSED const struct subject *s, struct group_explanation *out)

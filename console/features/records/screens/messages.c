@@ -2,6 +2,7 @@
 
 #include "console/features/records/screens/messages.h"
 
+#include "console/base/advice.h"
 #include "console/base/time_format.h"
 #include "console/core/snapshot/groups/group_type.h"
 #include "console/core/term/column.h"
@@ -362,6 +363,17 @@ static void add_group(const struct view *v, struct view_head *h)
                   g->group,
                   model_known(o->committed) ? TEXT_FORMAT("is at %" PRId64, o->committed)
                                             : "has no commit");
+    }
+    /* A consumer that hangs on one record stalls all of its partitions, and the offsets do not
+     * show which of them has the record. */
+    int others = o == NULL ? 0
+                           : ARRAY_SUM(int, other, g->offsets, g->offset_count,
+                                       other != o && other->progress == MODEL_STALLED &&
+                                           !other->is_unsubscribed);
+    if (others > 0) {
+        HEAD_LINE(h, STYLE_NORMAL,
+                  "The bad record may be in %d other stalled partition%s: see :group %s", others,
+                  text_plural(others), ADVICE_NAME(g->group));
     }
 }
 

@@ -11,6 +11,8 @@
 #include "console/core/model/derive.h"
 #include "console/core/snapshot/clients.h"
 #include "console/core/snapshot/draft.h"
+#include "console/core/snapshot/groups/group_diagnosis.h"
+#include "console/core/snapshot/shared_entries.h"
 #include "console/core/snapshot/timeline.h"
 #include "console/core/text/causes.h"
 #include "console/core/views/short_names.h"
@@ -142,6 +144,61 @@ static void test_the_remedy_key_shows_the_records_of_a_stuck_group(UNUSED void *
     assert_ptr_equal(ui_view(&ui)->ops, &view_messages);
     keys("1/controller\nG*");
     assert_true(shows("the row is not a problem"));
+}
+
+static void test_the_records_of_one_stalled_partition_point_to_the_others(UNUSED void **state)
+{
+    struct model *m = with_stalled_groups();
+    m->group_count = 1;
+    m->groups->group = "shipping";
+    show(model_copy(m));
+    keys("/shipping\n*");
+    assert_true(shows("Group shipping is at"));
+    assert_false(shows("other stalled"));
+    m->groups->offset_count = 2;
+    m->groups->offsets[1].progress = MODEL_STALLED;
+    show(m);
+    assert_true(shows("The bad record may be in 1 other stalled partition: see :group shipping"));
+    keys(":group shipping\n");
+    assert_string_equal(ui_view(&ui)->ops->name, "group");
+}
+
+static void test_the_cursor_passes_the_handover_where_it_is_drawn(UNUSED void **state)
+{
+    static struct shared_object audit = {ACL_GROUP, .group = "audit"};
+    static struct shared_entry note = {.id = "1",
+                                       .kind = SHARED_NOTE,
+                                       .author = {"User:ann", "h", "ann", FIXTURE_NOW_MS},
+                                       .editor = {"User:ann", "h", "ann", FIXTURE_NOW_MS},
+                                       .summary = "text",
+                                       .objects = &audit,
+                                       .object_count = 1};
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    struct model *m = with_stalled_groups();
+    m->shared = arena_alloc(&m->arena, sizeof *m->shared);
+    *m->shared = (struct shared_entries){
+        .is_read = true, .principal = "User:bob", .items = &note, .count = 1};
+    show(m);
+    int count = model_causes(ui.model, causes);
+    keys("g");
+    FOR_EACH(c, causes, count) {
+        keys(c->severity != MODEL_HEALTH_OK ? "j" : "");
+    }
+    keys("\n");
+    assert_string_equal(ui_view(&ui)->ops->name, "handover");
+}
+
+static void test_a_muted_group_is_not_told_to_be_muted(UNUSED void **state)
+{
+    struct model_group g = {.group = "legacy", .progress = MODEL_STOPPED};
+    struct group_diagnosis idle = group_diagnosis_new(GROUP_CAUSE_IDLE);
+    struct group_explanation text;
+    g.diagnosis = &idle;
+    for (int muted = 0; muted < 2; muted++) {
+        g.muted = muted;
+        group_diagnosis_explain(&g, &text);
+        assert_int_equal(strstr(text.remedy, "group mute") == NULL, muted);
+    }
 }
 
 static void test_counts_in_sentences_have_separators(void **state)
@@ -429,6 +486,11 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_only_a_hot_partition_has_a_line, start, stop),
         cmocka_unit_test_setup_teardown(test_a_title_loses_the_shared_prefix_of_its_name, start,
                                         stop),
+        cmocka_unit_test_setup_teardown(
+            test_the_records_of_one_stalled_partition_point_to_the_others, start, stop),
+        cmocka_unit_test_setup_teardown(test_the_cursor_passes_the_handover_where_it_is_drawn,
+                                        start, stop),
+        cmocka_unit_test_setup_teardown(test_a_muted_group_is_not_told_to_be_muted, start, stop),
         cmocka_unit_test_setup_teardown(test_counts_in_sentences_have_separators, start, stop),
         cmocka_unit_test_setup_teardown(test_the_remedy_key_shows_the_records_of_a_stuck_group,
                                         start, stop),
