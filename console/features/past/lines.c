@@ -71,8 +71,8 @@ static void name_silent_broker(const struct model *m, struct view_head *h)
 {
     const struct cluster_past *past = m->past_details;
     if (past != nullptr && past->silent_broker_count > 0) {
-        HEAD_LINE(h, STYLE_DIM, "the past lacks what broker %d%s has recorded",
-                  (int)past->silent_brokers[0], past->silent_broker_count > 1 ? " or others" : "");
+        HEAD_LINE(h, STYLE_DIM, "the past may be incomplete: no answer from broker %d%s",
+                  (int)past->silent_brokers[0], past->silent_broker_count > 1 ? " and others" : "");
     }
 }
 
@@ -151,15 +151,15 @@ static void describe_stall(const struct past_stall *stall, int64_t now_ms, struc
 static void describe_stalls(const struct view *v, const struct group_past *past,
                             struct view_head *h)
 {
-    int room = MIN(v->is_on_screen ? SCREEN_STALLS : SHELL_STALLS, VIEW_MAX_HEAD_LINES - h->count);
+    int limit = MIN(v->is_on_screen ? SCREEN_STALLS : SHELL_STALLS, VIEW_MAX_HEAD_LINES - h->count);
     int count = 0;
     for (int i = past->stall_count - 1; i >= 0; i--) {
-        if (!past_stall_is_usual(past, &past->stalls[i]) && count++ < room) {
+        if (!past_stall_is_usual(past, &past->stalls[i]) && count++ < limit) {
             describe_stall(&past->stalls[i], past->read_ms, h);
         }
     }
-    if (count > room && room > 0) {
-        text_add(h->lines[h->count - 1].text, "; %d earlier", count - room);
+    if (count > limit && limit > 0) {
+        text_add(h->lines[h->count - 1].text, "; %d earlier", count - limit);
     }
 }
 

@@ -130,7 +130,7 @@ static int draw_group(const struct view *v, UNUSED const struct row *row, struct
     return count > 0 ? rows : 0;
 }
 
-/* The diagnosis of a reader comes first if there is no room for both. */
+/* The diagnosis of a reader comes first if both do not fit. */
 static int draw_topic(const struct view *v, const struct row *row, struct screen *s,
                       struct area body)
 {

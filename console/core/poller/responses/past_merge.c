@@ -179,7 +179,7 @@ static void init_series(const struct past_merge *merge, struct past_series *seri
     }
 }
 
-static bool has_room(const struct past_merge *merge)
+static bool is_in_budget(const struct past_merge *merge)
 {
     return merge->result->arena.used_bytes + merge->scratch.used_bytes < merge->max_bytes;
 }
@@ -376,7 +376,7 @@ bool past_merge_add(struct past_merge *merge, int32_t broker,
     while (wire_in_left(&in) > 0) {
         LOCAL_ARENA(decoded);
         struct activity_record record;
-        if (!has_room(merge) || wire_decode_within(&wire_activity_record, 0, &in, &record, &decoded,
+        if (!is_in_budget(merge) || wire_decode_within(&wire_activity_record, 0, &in, &record, &decoded,
                                                    merge->max_bytes) != ERR_NONE) {
             return false;
         }

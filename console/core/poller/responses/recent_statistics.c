@@ -32,7 +32,7 @@ static struct past_values read_values(const struct page *page, struct wire_bytes
     return (struct past_values){samples, count};
 }
 
-static bool has_room(const struct page *page)
+static bool is_in_budget(const struct page *page)
 {
     return page->all->arena.used_bytes < page->max_bytes;
 }
@@ -71,7 +71,7 @@ static void read_group(const struct page *page,
     const char *group = wire_str_dup(&all->arena, from->group_id);
     FOR_EACH_ITEM(t, from->topics) {
         const char *topic = wire_str_dup(&all->arena, t->name);
-        for (int32_t i = 0; i < t->offsets.count && has_room(page); i++) {
+        for (int32_t i = 0; i < t->offsets.count && is_in_budget(page); i++) {
             const struct past_object object = {.group = group,
                                                .is_commit = true,
                                                .topic = topic,
@@ -94,15 +94,15 @@ void apply_recent_statistics(struct recent_samples *all, struct model *draft,
     if (r->broker != nullptr) {
         apply_earlier_readings(all, draft, b, r, now_ms);
     }
-    for (int32_t i = 0; i < r->topics.count && has_room(&page); i++) {
+    for (int32_t i = 0; i < r->topics.count && is_in_budget(&page); i++) {
         const struct describe_statistics_response_topic *t = &r->topics.items[i];
         const char *topic = wire_str_dup(&all->arena, t->name);
-        for (int32_t j = 0; j < t->partitions.count && has_room(&page); j++) {
+        for (int32_t j = 0; j < t->partitions.count && is_in_budget(&page); j++) {
             read_partition(&page, topic, &t->partitions.items[j]);
         }
     }
-    for (int32_t i = 0; i < r->groups.count && has_room(&page); i++) {
+    for (int32_t i = 0; i < r->groups.count && is_in_budget(&page); i++) {
         read_group(&page, &r->groups.items[i]);
     }
-    broker_status_set(draft, b)->has_sent_samples = !r->has_more && has_room(&page);
+    broker_status_set(draft, b)->has_sent_samples = !r->has_more && is_in_budget(&page);
 }
