@@ -123,7 +123,8 @@ static int draw_keys(const struct overview_line *l, struct screen *s, int row, i
         at = draw_key(s, row, at, INPUT_REMEDY, l->remedy.label, selected);
     }
     if (l->opens->object != &object_cluster) {
-        at = draw_key(s, row, at, INPUT_OPEN, l->opens->name, selected);
+        at = draw_key(s, row, at, INPUT_OPEN, l->topic != NULL ? "topic" : l->opens->name,
+                      selected);
     }
     return end - at;
 }

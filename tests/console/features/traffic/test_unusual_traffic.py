@@ -187,6 +187,7 @@ def test_a_new_console_names_a_silence_a_move_and_a_surge():
         screen = terminal.screen()
         taller = cluster.terminal(columns=80, rows=40)  # The four topics' rows do not fit below three problems.
         taller.expect(r'web .* clicks .*writer left')
+        taller.expect(r'Enter topic\b')
         taller.expect(r'payment-gw .* payments .*quiet \d+m')
     assert summary.endswith('applications: 1 writing unread, 1 gone quiet, 1 surging')
     assert status == 0
