@@ -111,7 +111,11 @@ static bool is_denied(const struct model *m, const struct right *right)
     if (right->type == ACL_CLUSTER) {
         return rights_lack_on_cluster(m, right->operation);
     }
-    return right->type != ACL_TOPIC && right->type != ACL_GROUP && is_denied_by_acls(m, right);
+    /* A broker reports no operations for a topic that the change has yet to create. */
+    bool is_reported = right->type == ACL_GROUP ||
+                       (right->type == ACL_TOPIC && (right->operation != ACL_WRITE ||
+                                                     model_find_topic(m, right->name) != nullptr));
+    return !is_reported && is_denied_by_acls(m, right);
 }
 
 static const struct {
