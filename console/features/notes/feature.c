@@ -123,7 +123,9 @@ static const struct json_section json_sections[] = {
     {"note list",
      "An array, the newest first. `note add` and `note delete` print `{id}`. `group mute` and "
      "`topic mute` print the name, `muted` and `shared`, which is false for a mute on this machine "
-     "only.",
+     "only. If a group, a topic, a broker or the cluster has notes or a shared mute, its "
+     "`describe` command has the same array under the key `notes`, in each row if it prints "
+     "several.",
      .view = &view_notes},
     {},
 };
@@ -135,7 +137,8 @@ const struct feature feature_notes = {
     .aliases = ALIASES({"notes", "note list", .position = 900}),
     .placeholders = placeholders,
     .views = VIEWS(&view_notes),
-    .extensions = VIEW_EXTENSIONS(&notes_in_group, &notes_in_partitions, &notes_in_overview),
+    .extensions =
+        VIEW_EXTENSIONS(&notes_in_group, &notes_in_partitions, &notes_in_flow, &notes_in_overview),
     .menu = menu,
     .task = &note_commands_task,
     .json_sections = json_sections,

@@ -1,5 +1,7 @@
 /* The list of notes and shared mutes, and their lines on the pages of their objects. */
+#include "console/base/json_strings.h"
 #include "console/base/time_format.h"
+#include "console/core/app/output/json_output.h"
 #include "console/core/app/output/listing.h"
 #include "console/core/snapshot/security_names.h"
 #include "console/features/notes/edit.h"
@@ -141,7 +143,44 @@ static void add_cluster_lines(const struct view *v, struct view_head *h)
     add_lines(v->model, shared_object_of(ACL_CLUSTER, ""), false, h);
 }
 
-const struct view_extension notes_in_group = {"group", 5, .head = add_group_lines};
-const struct view_extension notes_in_partitions = {"partitions", 5,
-                                                   .head = add_topic_or_broker_lines};
-const struct view_extension notes_in_overview = {"overview", 5, .head = add_cluster_lines};
+/* `document` is one object, or an array whose objects all get the key. */
+static void add_json(const struct view *v, json_t *document)
+{
+    const struct model *m = v->model;
+    const struct view_target *page = &v->scope;
+    struct shared_object object = page->group != nullptr ? shared_object_of(ACL_GROUP, page->group)
+                                  : page->topic != nullptr
+                                      ? shared_object_of(ACL_TOPIC, page->topic)
+                                      : (struct shared_object){ACL_CLUSTER, .broker = page->broker};
+    json_auto_t *notes = json_array();
+    FOR_EACH(entry, shared_entries_of(m)->items, shared_entries_of(m)->count) {
+        if (entry->kind != SHARED_CHANGE && shared_entry_is_about(entry, entry->kind, &object)) {
+            json_array_append_new(notes, json_of_struct(&note_fields, m, m, entry));
+        }
+    }
+    if (json_array_size(notes) == 0) {
+        return;
+    }
+    if (json_is_object(document)) {
+        json_object_set(document, "notes", notes);
+    }
+    JSON_FOR_EACH(row, document) {
+        json_object_set(row, "notes", notes);
+    }
+}
+
+static void add_topic_or_broker_json(const struct view *v, json_t *rows)
+{
+    if (v->scope.topic != nullptr ? v->scope.shows_details : v->scope.broker != MODEL_NO_BROKER) {
+        add_json(v, rows);
+    }
+}
+
+const struct view_extension notes_in_group = {"group", 5, .head = add_group_lines,
+                                              .extend_json = add_json};
+const struct view_extension notes_in_partitions = {
+    "partitions", 5, .head = add_topic_or_broker_lines, .extend_json = add_topic_or_broker_json};
+/* The flow has the lines of the partitions' extensions. */
+const struct view_extension notes_in_flow = {"partition", 5, .extend_json = add_json};
+const struct view_extension notes_in_overview = {"overview", 5, .head = add_cluster_lines,
+                                                 .extend_json = add_json};

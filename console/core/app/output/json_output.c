@@ -147,9 +147,6 @@ json_t *json_of_rows(const struct model *m, struct view_target to)
                                   ? json_of_columns(&v->table, row)
                                   : json_of_struct(v->table.fields, m, row->owner, row->item));
     }
-    FOR_EACH_EXTENSION(x, v->ops, extend_json) {
-        (*x)->extend_json(v, list);
-    }
     view_free(v);
     return list;
 }
@@ -178,8 +175,12 @@ json_t *json_of_whole_view(const struct view *v)
         return contexts_of(v->contexts);
     }
     bool has_own_rows = v->scope.section != NULL && v->scope.section->fields != NULL;
-    return listing->json != NULL && !has_own_rows ? listing->json(v)
-                                                  : json_of_rows(v->model, v->scope);
+    json_t *document = listing->json != NULL && !has_own_rows ? listing->json(v)
+                                                              : json_of_rows(v->model, v->scope);
+    FOR_EACH_EXTENSION(x, v->ops, extend_json) {
+        (*x)->extend_json(v, document);
+    }
+    return document;
 }
 
 json_t *json_document(const struct model *m, const struct view_target *target)
