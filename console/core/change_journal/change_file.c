@@ -420,7 +420,9 @@ static int64_t read_head(struct change_entry *r, const json_t *o, int64_t max_ro
     r->kind = string_of(&r->arena, o, "action");
     r->title = string_of(&r->arena, o, "title");
     r->cluster_id = string_of(&r->arena, o, "cluster_id");
-    r->user = r->author = string_of(&r->arena, o, "user");
+    r->user = string_of(&r->arena, o, "user");
+    r->author = string_of(&r->arena, o, "sudo_user");
+    r->author = r->author[0] != '\0' ? r->author : r->user;
     r->status = string_of(&r->arena, o, "initial_status");
     r->parent = string_of(&r->arena, o, "parent");
     r->undoes = string_of(&r->arena, o, "undoes");

@@ -300,8 +300,9 @@ static enum err mark_resumed(const struct change_journal *l, const char *id, str
     char step[ACTION_ENTRY_ID_BYTES];
     int fd = -1;
     RETURN_IF_ERROR(change_file_create(l->root, CHANGE_ID_LOCAL, step, &fd, text));
-    json_t *head = json_pack("{ss sI ss ss si}", "plan", step, "time_ms", (json_int_t)clock_ms(),
-                             "parent", id, "initial_status", "done", "rows", 0);
+    json_t *head = new_head(step, false);
+    json_object_update_new(
+        head, json_pack("{ss ss si}", "parent", id, "initial_status", "done", "rows", 0));
     enum err e = change_file_append_unsynced(fd, head, step, text);
     if (e == ERR_NONE) {
         e = change_file_append(fd, json_pack("{si}", "planned", 0), step, text);
@@ -790,8 +791,11 @@ static enum err close_entry(struct change_journal *l, const struct change_entry 
         e = append_status(fd, entry->id, status, undone_by, text);
     }
     s->has_failed_to_close = false;
-    if (e == ERR_NONE && client != NULL && l->cluster.error.text[0] == '\0' &&
-        begin_run(entry, fd, &run)) {
+    if (e == ERR_NONE && l->cluster.error.text[0] != '\0') {
+        if (entry->is_remote || entry->run_id != 0) {
+            change_sharing_report_unstored_end(s, entry->id, l->cluster.error.text);
+        }
+    } else if (e == ERR_NONE && client != NULL && begin_run(entry, fd, &run)) {
         change_sharing_close(s, client, entry, run, status, undone_by)->waits_for_lapse = is_dead;
         change_sharing_await_idle(s, client, waits ? SHARED_LEASE_MS + LAST_WRITE_MS : 0);
     }
@@ -1020,6 +1024,14 @@ static const char *select_unfinished(const char *id, const struct change_entry *
     return r != NULL && is_unfinished(r, NULL) ? id : NULL;
 }
 
+/* Operators who reach one account with sudo share its journal. Call this before the merge, which
+ * replaces the author. */
+static bool has_other_login(const struct change_entry *r)
+{
+    return str_equal(r->user, operator_user(TEXT_BUFFER)) &&
+           !str_equal(r->author, operator_login(TEXT_BUFFER));
+}
+
 typedef const char *choose_fn(const char *id, const struct change_entry *r);
 
 /* Stores in `id` the first id that `choose` returns for the newest `limit` files, if any. It
@@ -1033,10 +1045,13 @@ static int64_t find_last_file(struct change_journal *l, choose_fn *choose, int l
     int count = change_file_list(l->root, &arena, &ids);
     for (int i = 0; i < MIN(count, limit) && found_ms == 0; i++) {
         struct change_entry *r = NULL;
+        bool is_own = true;
         if (change_file_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
+            is_own = !has_other_login(r);
             cluster_changes_merge(&l->cluster, r);
+            is_own &= !r->stored.has_other_principal;
         }
-        const char *chosen = r != NULL && r->stored.has_other_principal ? NULL : choose(ids[i], r);
+        const char *chosen = is_own ? choose(ids[i], r) : NULL;
         if (chosen != NULL) {
             snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", chosen);
             found_ms = r != NULL && r->started_ms > 0 ? r->started_ms : INT64_MAX;
@@ -1101,12 +1116,15 @@ enum err change_journal_forget(struct change_journal *l, const char *id, struct 
     struct change_entry *r = NULL;
     RETURN_IF_ERROR(change_journal_load(l, id, &r, text));
     enum err e = ERR_NONE;
+    bool is_forgotten = str_equal(r->status, "forgotten");
     if (r->stored.is_running) {
         e = ERR_FAIL(text, ERR_BUSY, "action %s cannot be forgotten: %.300s", r->id,
                      undo_find_shared_obstacle(r, TEXT_BUFFER));
-    } else if (r->status[0] == '\0' || change_file_is_locked(l->root, r->id)) {
+    } else if (r->status[0] == '\0' || change_file_is_locked(l->root, r->id) ||
+               (is_forgotten && r->stored.is_from_file && !r->is_remote)) {
+        /* The cluster may have missed an earlier `change forget` on this machine. */
         e = change_journal_close(l, r, "forgotten", false, text);
-    } else if (strcmp(r->status, "forgotten") != 0) {
+    } else if (!is_forgotten) {
         e = ERR_FAIL(
             text, ERR_UNSUPPORTED,
             "action %s is not interrupted, so there is nothing to forget; its status is: %.100s",

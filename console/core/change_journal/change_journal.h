@@ -126,7 +126,7 @@ enum err change_journal_close(struct change_journal *l, const struct change_entr
 
 /* Loads the past action `id` from the journal. The id "last" selects the change that was started or
  * resumed last, even if it is unreadable, unless it is known to have changed nothing. It must be
- * the user's own: from this machine, or from another with the same principal and login name. On
+ * the user's own: with the same principal and login name, from this machine or from another. On
  * failure, sets `text` and returns ERR_NOT_FOUND, ERR_IO or ERR_CORRUPT. */
 enum err change_journal_load(struct change_journal *l, const char *id, struct change_entry **out,
                              struct err_text *text);

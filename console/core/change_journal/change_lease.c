@@ -184,6 +184,7 @@ static void on_written(void *ctx, const struct admin_result *result)
 static void write_entry(struct change_lease *l)
 {
     json_object_update(l->change.summary, l->edits);
+    shared_change_set_duration(&l->change, !l->is_claim, change_lease_now_ms() - l->began_ms);
     char *summary = json_dumps(l->change.summary, JSON_COMPACT);
     ASSERT(summary != nullptr);
     struct alter_shared_entry_request request = {.id = wire_str(l->id),

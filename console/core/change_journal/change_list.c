@@ -2,7 +2,6 @@
 
 #include "console/base/json_strings.h"
 #include "console/core/change_journal/change_file.h"
-#include "console/core/change_journal/shared_change.h"
 #include "console/core/engine/undo.h"
 
 static int count_objects(const struct change_entry *r)
@@ -27,34 +26,23 @@ struct sources {
     const char *cluster_id;
 };
 
-static const struct change_entry *find_remote(const struct sources *from, const char *id)
-{
-    struct change_entry **r = from->remote;
-    while (*r != NULL && !str_equal((*r)->id, id)) {
-        r++;
-    }
-    return *r;
-}
-
 /* Journal files only grow, so an unchanged size means unchanged contents. */
 static enum err read_change(struct sources *from, const char *id, struct change *c,
                             struct err_text *text)
 {
-    const struct change_entry *remote = find_remote(from, id);
-    *c = (struct change){.file_bytes = change_file_bytes(from->root, id)};
+    struct cluster_changes *cluster = from->old.cluster;
+    *c = (struct change){.file_bytes = change_file_bytes(from->root, id),
+                         .edition = cluster_changes_edition(cluster, id)};
     FOR_EACH_MUTABLE(known, from->old.changes, from->old.count) {
         if (known->entry != NULL && known->file_bytes == c->file_bytes &&
-            strcmp(known->entry->id, id) == 0 &&
-            known->entry->stored.version == (remote != NULL ? remote->stored.version : 0)) {
+            strcmp(known->entry->id, id) == 0 && known->edition == c->edition) {
             *c = *known;
             known->entry = NULL;
             return ERR_NONE;
         }
     }
     RETURN_IF_ERROR(change_file_read(from->root, id, &c->entry, text));
-    if (remote != NULL) {
-        shared_change_merge(c->entry, remote);
-    }
+    cluster_changes_merge(cluster, c->entry);
     c->object_count = count_objects(c->entry);
     change_entry_drop_rows(c->entry); /* A plan can have many thousands. */
     return ERR_NONE;

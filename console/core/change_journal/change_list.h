@@ -13,7 +13,7 @@ struct change {
     struct change_entry *entry; /* Without rows and omissions, unless one id was requested. */
     int object_count;           /* The number of objects that it was to change. */
     int64_t file_bytes;         /* -1 for a remote one. */
-    int64_t edition;            /* Of one change that was requested; see cluster_changes.h. */
+    int64_t edition;            /* Of a file or a requested change; see cluster_changes.h. */
     bool running;
     bool listed; /* False for the steps of a procedure, and for changes of other clusters. */
 };
@@ -21,7 +21,7 @@ struct change {
 /* Starts zeroed. */
 struct change_list {
     struct cluster_changes *cluster; /* The caller may set it, to add the cluster's changes. */
-    struct change *changes; /* Newest first. */
+    struct change *changes;          /* Newest first. */
     int count;
     bool has_remote;
     int older_count;       /* The entries that were not read, because the list is full. */

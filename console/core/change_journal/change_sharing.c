@@ -14,6 +14,12 @@ void change_sharing_init(struct change_sharing *s)
     list_init(&s->leases);
 }
 
+void change_sharing_report_unstored_end(struct change_sharing *s, const char *id, const char *why)
+{
+    s->has_failed_to_close = true;
+    text_format(s->notice, "the cluster has not stored the end of change %s: %s", id, why);
+}
+
 /* A cluster without the store is not mentioned with every change; `change list` says it. */
 static void free_lease(struct change_sharing *s, struct change_lease *l)
 {
@@ -21,8 +27,7 @@ static void free_lease(struct change_sharing *s, struct change_lease *l)
     const char *withheld = JSON_TEXT(l->change.summary, "withheld");
     bool is_missing = l->state == LEASE_PENDING || (l->state == LEASE_UNSTORED && !l->is_absent);
     if (l->is_closing && (is_missing || l->state == LEASE_TAKEN)) {
-        s->has_failed_to_close = true;
-        text_format(s->notice, "the cluster has not stored the end of change %s: %s", l->id, why);
+        change_sharing_report_unstored_end(s, l->id, why);
     } else if (is_missing && !l->is_claim && l->version == 0) {
         text_format(s->notice,
                     "colleagues will not see or undo change %s, because the cluster has not stored "

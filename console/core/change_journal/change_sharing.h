@@ -30,6 +30,8 @@ void change_sharing_claim(struct change_sharing *s, struct admin_client *client,
 struct change_lease *change_sharing_close(struct change_sharing *s, struct admin_client *client,
                                           const struct change_entry *entry, struct change_run run,
                                           const char *status, const char *undone_by);
+/* Reports such a failure for a change whose final status cannot even be sent. */
+void change_sharing_report_unstored_end(struct change_sharing *s, const char *id, const char *why);
 /* Starts s->earlier and then s->own. With CHANGE_MUST_STOP, it writes the reason. */
 enum change_gate change_sharing_admit(struct change_sharing *s, char why[TEXT_MAX]);
 /* Releases s->own and s->earlier, which become NULL. Their last writes follow. */

@@ -103,8 +103,11 @@ static bool has_plan(const struct cluster_changes *c, const char *id)
 int64_t cluster_changes_edition(const struct cluster_changes *c, const char *id)
 {
     const struct shared_entry *listed = find_listed(c, id);
-    int64_t version = listed != nullptr ? listed->version : 0;
-    return c != nullptr && has_plan(c, id) ? -version - 1 : version;
+    /* A lease lapses and revives within one version. */
+    int64_t edition = listed != nullptr ? (listed->version % (INT64_MAX / 2) * 2) +
+                                              (listed->lease == SHARED_LEASE_HELD)
+                                        : 0;
+    return c != nullptr && has_plan(c, id) ? -edition - 1 : edition;
 }
 
 bool cluster_changes_lack_plan(const struct cluster_changes *c, const char *id)
@@ -146,8 +149,15 @@ static struct change_entry *load_remote(struct cluster_changes *c, const char *i
         return load_summary(c, id);
     }
     const struct list_shared_entries_response *r = c->plan;
-    bool is_found = r->entries.count == 1 && wire_str_is(r->entries.items->id, id);
-    return is_found ? shared_change_read(r->entries.items, r->principal.data) : nullptr;
+    if (r->entries.count != 1 || !wire_str_is(r->entries.items->id, id)) {
+        return nullptr;
+    }
+    struct list_shared_entries_response_entry entry = *r->entries.items;
+    const struct shared_entry *listed = find_listed(c, id);
+    if (listed != nullptr && listed->version == entry.version) {
+        entry.lease = (int8_t)listed->lease; /* It may have lapsed since the plan was read. */
+    }
+    return shared_change_read(&entry, r->principal.data);
 }
 
 void cluster_changes_merge(struct cluster_changes *c, struct change_entry *local)

@@ -245,6 +245,29 @@ static const char *encode_plan(struct shared_change *c, const json_t *head, cons
     return withheld;
 }
 
+/* Call this only for a plan that the cluster stores, so that the summary reveals nothing more. */
+static json_t *describe_first_row(struct shared_change *c, const struct action *a, int count)
+{
+    enum { MAX_ROW_BYTES = 120 };
+    const struct action_plan *plan = &a->plan;
+    const struct action_row *first =
+        ARRAY_FIND(row, plan->rows, plan->row_count, action_row_changes(plan, row));
+    if (plan->phases != 1U << ACTION_PHASE_RESOURCE || a->spec.ops->preview.row == nullptr ||
+        first == nullptr || strstr(plan->title, first->topic) != nullptr) {
+        return json_null();
+    }
+    char *text = TEXT_FORMAT("%s  ", first->topic);
+    a->spec.ops->preview.row(first, text);
+    for (char *gap = strstr(text, "  "); gap != nullptr; gap = strstr(gap, "  ")) {
+        memmove(gap, gap + 1, strlen(gap));
+    }
+    char *line = TEXT_FORMAT("%.*s", MAX_ROW_BYTES, secret_text_mask(&c->arena, "", text));
+    if (count > 1) {
+        text_add(line, ", and %s more", TEXT_COUNT(count - 1));
+    }
+    return json_text_encode(line);
+}
+
 struct shared_change shared_change_encode(const json_t *head, const struct action *a,
                                           bool has_moves)
 {
@@ -264,8 +287,20 @@ struct shared_change shared_change_encode(const json_t *head, const struct actio
     change_file_set(c.summary, "objects", json_integer(count));
     change_file_set(c.summary, "has_moves", json_boolean(has_moves));
     copy_members(c.summary, head, (const char *const[]){"phases"}, 1);
-    change_file_set(c.summary, "withheld", json_text_encode(encode_plan(&c, head, a)));
+    const char *withheld = encode_plan(&c, head, a);
+    change_file_set(c.summary, "withheld", json_text_encode(withheld));
+    if (withheld == nullptr) {
+        change_file_set(c.summary, "first_row", describe_first_row(&c, a, count));
+    }
     return c;
+}
+
+void shared_change_set_duration(struct shared_change *change, bool is_first_run, int64_t run_ms)
+{
+    change_file_set(change->summary, "run_ms", json_integer(run_ms));
+    if (is_first_run) {
+        change_file_set(change->summary, "first_run_ms", json_integer(run_ms));
+    }
 }
 
 void shared_change_free(struct shared_change *change)
@@ -358,6 +393,33 @@ struct change_entry *shared_change_read_summary(const struct shared_entry *from,
     read_envelope(r, from, principal);
     read_status(r, summary);
     return r;
+}
+
+/* A run lies between the entry's first and last writes, whatever its console has stated. */
+static int64_t read_duration(const struct shared_entry *from, const json_t *summary,
+                             const char *name)
+{
+    int64_t stated_ms = json_integer_value(json_object_get(summary, name));
+    return MAX(MIN(stated_ms, from->editor.time_ms - from->author.time_ms), 0);
+}
+
+bool shared_change_read_outline(const struct shared_entry *from, struct shared_change_outline *out)
+{
+    LOCAL_ARENA(arena);
+    json_auto_t *summary = parse_summary(from);
+    if (!json_is_object(summary)) {
+        return false;
+    }
+    int64_t created_ms = from->author.time_ms;
+    int64_t written_ms = from->editor.time_ms;
+    out->runs[0] = (struct shared_run){&from->author, created_ms,
+                                       created_ms + read_duration(from, summary, "first_run_ms")};
+    out->runs[1] =
+        (struct shared_run){&from->editor, written_ms - read_duration(from, summary, "run_ms"),
+                            from->lease == SHARED_LEASE_HELD ? INT64_MAX : written_ms};
+    text_format(out->first_row, "%s",
+                text_or(json_text_decode(&arena, json_object_get(summary, "first_row")), ""));
+    return true;
 }
 
 static struct change_entry *parse_body(struct wire_bytes body)

@@ -2,8 +2,8 @@
  *
  * The body has the lines of the change's file up to `planned`, compressed with zstd. Only its
  * author can replace it. The summary is the first of those lines with the change's status, and is
- * rewritten by whoever continues, undoes or forgets the change. Both have only the members that are
- * listed in shared_change.c, so a new member of the file stays on its machine.
+ * rewritten by the console that continues, undoes or forgets the change. Both have only the members
+ * that shared_change.c lists, so a new member of the file stays on its machine.
  *
  * Whatever is read is untrusted. These functions do no I/O. */
 #pragma once
@@ -39,6 +39,9 @@ struct shared_change shared_change_encode(const json_t *head, const struct actio
                                           bool has_moves);
 void shared_change_free(struct shared_change *change);
 
+/* Records in the summary how long this console has worked on the change. */
+void shared_change_set_duration(struct shared_change *change, bool is_first_run, int64_t run_ms);
+
 /* An id is printed in commands, so it has only harmless characters, and is no word such as "last".
  */
 bool shared_change_is_id(const char *id);
@@ -49,6 +52,22 @@ struct change_entry *shared_change_read_summary(const struct shared_entry *from,
 /* Returns the entry with its plan. If the body is unusable, stored.withheld says so instead. */
 struct change_entry *shared_change_read(const struct list_shared_entries_response_entry *from,
                                         const char *principal);
+
+/* The time in which one console has worked on a change, on the controller's clock. */
+struct shared_run {
+    const struct shared_writer *writer;
+    int64_t from_ms;
+    int64_t until_ms; /* INT64_MAX while it holds the lease. */
+};
+
+struct shared_change_outline {
+    struct shared_run runs[2]; /* The first and the last, which may be the same. */
+    char first_row[TEXT_MAX];  /* What a title such as "Alter configs" leaves out, or empty. */
+};
+
+/* The result borrows from `from`. Returns false if that is no change that this console can read. */
+bool shared_change_read_outline(const struct shared_entry *from, struct shared_change_outline *out);
+
 /* Returns the name of the writer's principal or, if there was no login, the stated login name. */
 const char *shared_change_name_briefly(const struct shared_writer *writer);
 /* Returns true if the writer has this console's principal and login name. */

@@ -1,6 +1,7 @@
 #include <unistd.h>
 
 #include "console/base/json_strings.h"
+#include "console/client/config/connection_options.h"
 #include "console/core/app/action_runner.h"
 #include "console/core/app/commands.h"
 #include "console/core/app/output/csv_output.h"
@@ -16,15 +17,26 @@
 /* A list that takes longer is printed without the changes of colleagues. */
 enum { DEFAULT_TIMEOUT_MS = 3000 };
 
-/* Without a cluster's name or address, these commands read only this machine's journal. */
-static struct change_journal *open_journal(const struct options *o)
+/* Runs a command with the journal. Without a cluster's name or address, or without the credentials
+ * for it, the command has only this machine's changes. */
+static int run_with_journal(const struct options *o,
+                            int (*run)(const struct options *o, struct change_journal *journal))
 {
     struct change_journal *journal = change_journal_new();
-    if (!o->target.is_default && o->replay == NULL) {
-        change_journal_connect(journal, &o->target,
-                               o->has_timeout ? o->timeout_ms : DEFAULT_TIMEOUT_MS);
+    struct target target = o->target;
+    struct err_text why;
+    if (!target.is_default && !target.standard_apis && o->replay == NULL) {
+        if (connection_options_new(target.settings, &target.connection, &why) == ERR_NONE) {
+            change_journal_connect(journal, &target,
+                                   o->has_timeout ? o->timeout_ms : DEFAULT_TIMEOUT_MS);
+        } else {
+            change_journal_cluster(journal)->error = why;
+        }
     }
-    return journal;
+    int status = run(o, journal);
+    change_journal_free(journal);
+    connection_options_free(target.connection);
+    return status;
 }
 
 static void print_list(const struct change_list *h)
@@ -97,37 +109,45 @@ static int print_changes(const struct options *o, struct change_journal *journal
                                : RUN_ACTION_FAILED;
 }
 
+static int list_changes(const struct options *o, struct change_journal *journal)
+{
+    return print_changes(o, journal, NULL);
+}
+
 int change_commands_list(const struct options *o)
 {
-    struct change_journal *journal = open_journal(o);
-    int status = print_changes(o, journal, NULL);
-    change_journal_free(journal);
+    return run_with_journal(o, list_changes);
+}
+
+static int describe_change(const struct options *o, struct change_journal *journal)
+{
+    struct change_entry *entry = NULL;
+    struct err_text text;
+    int status = change_journal_load(journal, o->words[0], &entry, &text) == ERR_NONE
+                     ? print_changes(o, journal, entry->id)
+                     : run_action_fail(o, RUN_ACTION_FAILED, text.text);
+    change_entry_free(entry);
     return status;
 }
 
 int change_commands_describe(const struct options *o)
 {
-    struct change_entry *entry = NULL;
-    struct err_text text;
-    struct change_journal *journal = open_journal(o);
-    int status = change_journal_load(journal, o->words[0], &entry, &text) == ERR_NONE
-                     ? print_changes(o, journal, entry->id)
-                     : run_action_fail(o, RUN_ACTION_FAILED, text.text);
-    change_entry_free(entry);
-    change_journal_free(journal);
-    return status;
+    return run_with_journal(o, describe_change);
 }
 
-int change_commands_forget(const struct options *o)
+static int forget_change(const struct options *o, struct change_journal *journal)
 {
     struct err_text text;
-    struct change_journal *journal = open_journal(o);
     const char *id = change_journal_resolve_unfinished(journal, o->words[0], TEXT_BUFFER);
     enum err e = change_journal_forget(journal, id, &text);
     action_runner_print_notice(journal);
     if (e == ERR_NONE) {
         cluster_restart_report_forgotten(o, journal, id);
     }
-    change_journal_free(journal);
     return e == ERR_NONE ? RUN_ACTION_DONE : run_action_fail(o, RUN_ACTION_FAILED, text.text);
+}
+
+int change_commands_forget(const struct options *o)
+{
+    return run_with_journal(o, forget_change);
 }

@@ -71,7 +71,7 @@ static void undo_value(const struct row *row, struct cell *c)
 
 DEFINE_CELL(user_value, struct change,
             cell_text(c, it->entry->stored.short_author != NULL ? it->entry->stored.short_author
-                                                                : it->entry->user))
+                                                                : it->entry->author))
 
 static const struct column list_columns[] = {
     {"started", 16, 16, TEXT_LEFT, 0, .value = time_value},

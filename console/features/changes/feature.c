@@ -13,10 +13,11 @@
 
 static const struct command commands[] = {
     {"change list", "", "list your and your colleagues' changes, newest first",
-     .run = change_commands_list, .prompt = change_dialogs_list, .prompt_view = &view_changes},
+     .run = change_commands_list, .prompt = change_dialogs_list, .prompt_view = &view_changes,
+     .access = COMMAND_LOCAL},
     {"change describe", "ID|last", "show the objects of a change, with their old and new values",
      .run = change_commands_describe, .prompt = change_dialogs_describe,
-     .prompt_view = &view_change, .example = "last"},
+     .prompt_view = &view_change, .access = COMMAND_LOCAL, .example = "last"},
     {"change undo", "ID|last",
      "undo a change; exits with 1 if an object has changed again or cannot be restored",
      .action = &action_undo, .prompt = change_dialogs_preview, .options = "save-plan",
@@ -26,7 +27,8 @@ static const struct command commands[] = {
      .parameters = cluster_restart_resume_parameters, .prepare = cluster_restart_prepare,
      .options = "dry-run confirm kafka-command", .example = "last"},
     {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
-     .run = change_commands_forget, .prompt = change_dialogs_forget, .example = "last"},
+     .run = change_commands_forget, .prompt = change_dialogs_forget, .access = COMMAND_LOCAL,
+     .example = "last"},
     {.name = nullptr},
 };
 

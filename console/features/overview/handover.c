@@ -3,7 +3,10 @@
 #include "console/base/time_format.h"
 #include "console/core/change_journal/change_list.h"
 #include "console/core/change_journal/shared_change.h"
+#include "console/core/health/condition_causes.h"
+#include "console/core/snapshot/healing.h"
 #include "console/core/snapshot/past.h"
+#include "console/core/text/causes.h"
 
 enum {
     MAX_NAMED = 2,
@@ -15,6 +18,10 @@ struct builder {
     struct arena *arena;
     int64_t from_ms;
     struct handover list;
+    struct {
+        struct shared_run *items;
+        int count;
+    } runs; /* Of the stored changes. */
 };
 
 static struct handover_event *add_event(struct builder *b, enum handover_type type,
@@ -23,7 +30,8 @@ static struct handover_event *add_event(struct builder *b, enum handover_type ty
     static const char *const names[HANDOVER_TYPE_COUNT] = {
         [HANDOVER_INCIDENT] = "incident", [HANDOVER_STALL] = "group_stalled",
         [HANDOVER_CHANGE] = "change",     [HANDOVER_REQUEST] = "request",
-        [HANDOVER_NOTE] = "note",         [HANDOVER_MUTE] = "mute"};
+        [HANDOVER_NOTE] = "note",         [HANDOVER_MUTE] = "mute",
+        [HANDOVER_WORK] = "work"};
     struct handover_event *e = PUSH_ITEM(b->arena, b->list);
     *e = (struct handover_event){event, type, .text = event.what};
     e->event.source = names[type];
@@ -95,22 +103,45 @@ static void add_remark(struct builder *b, const struct shared_entry *from)
     set_author(b, e, from);
 }
 
+/* Any operator with a change's rights can rewrite its summary, so the last one is named too. */
+static char *format_status(const struct change *c, const struct shared_entry *from,
+                           char out[TEXT_MAX])
+{
+    const char *editor = shared_change_name_briefly(&from->editor);
+    text_format(out, "%s", change_status(c));
+    if (change_progress(c) != nullptr) {
+        text_add(out, ", %s", change_progress(c));
+    }
+    if (!str_equal(editor, shared_change_name_briefly(&from->author))) {
+        text_add(out, ", last updated by %.60s", editor);
+    }
+    return out;
+}
+
 static void add_change(struct builder *b, const struct shared_entry *from)
 {
-    struct change c = {.entry = shared_change_read_summary(from, nullptr)};
-    if (c.entry == nullptr) {
+    struct shared_change_outline outline;
+    if (!shared_change_read_outline(from, &outline)) {
         return;
     }
+    FOR_EACH(run, outline.runs, ARRAY_LENGTH(outline.runs)) {
+        *PUSH_ITEM(b->arena, b->runs) = *run;
+    }
+    struct change c = {.entry = shared_change_read_summary(from, nullptr)};
     const struct change_entry *r = c.entry;
     c.running = r->stored.is_running && !r->stored.is_being_undone;
     bool is_open = c.running || r->status[0] == '\0';
-    char *status = TEXT_FORMAT("%s", change_status(&c));
-    if (change_progress(&c) != nullptr) {
-        text_add(status, ", %s", change_progress(&c));
-    }
-    if (is_open || (r->started_ms >= b->from_ms && !str_equal(r->status, CHANGE_HAD_NO_EFFECT))) {
-        const char *what =
-            str_equal(status, "done") ? r->title : TEXT_FORMAT("%s (%s)", r->title, status);
+    /* A change of last week may have been continued or forgotten in the night. */
+    bool is_recent = MAX(r->started_ms, r->stored.updated_ms) >= b->from_ms;
+    if (is_open || (is_recent && !str_equal(r->status, CHANGE_HAD_NO_EFFECT))) {
+        const char *status = format_status(&c, from, TEXT_BUFFER);
+        char *what = TEXT_FORMAT("%.300s", r->title);
+        if (!str_equal(status, "done")) {
+            text_add(what, " (%s)", status);
+        }
+        if (outline.first_row[0] != '\0') {
+            text_add(what, ": %s", outline.first_row);
+        }
         struct handover_event *e =
             add_event(b, HANDOVER_CHANGE, new_event(b, r->started_ms, "", what));
         e->status = arena_strdup(b->arena, change_status(&c));
@@ -146,34 +177,112 @@ static bool is_failure(const struct model_event *incident)
     return e != nullptr && incident->severity != MODEL_HEALTH_OK;
 }
 
-static bool is_stored_change(const struct model *m, const struct model_event *e)
+/* Returns the "PRINCIPAL at HOST" that ends an audit line, or "". */
+static const char *find_requester(const struct model_event *e)
 {
-    const struct shared_entries *all = shared_entries_of(m);
-    return ARRAY_ANY(entry, all->items, all->count,
-                     entry->kind == SHARED_CHANGE &&
-                         e->node_ms >= entry->author.time_ms - AUDIT_SLACK_MS &&
-                         (entry->lease == SHARED_LEASE_HELD ||
-                          e->node_ms <= entry->editor.time_ms + AUDIT_SLACK_MS) &&
-                         (strstr(e->what, entry->author.principal) != nullptr ||
-                          strstr(e->what, entry->editor.principal) != nullptr));
+    static const char marker[] = ", by ";
+    const char *requester = "";
+    for (const char *at = strstr(e->what, marker); at != nullptr; at = strstr(at + 1, marker)) {
+        requester = at + strlen(marker);
+    }
+    return requester;
 }
 
+static bool is_request_of(const struct model_event *e, const struct shared_run *run)
+{
+    if (e->node_ms + AUDIT_SLACK_MS < run->from_ms || e->node_ms - AUDIT_SLACK_MS > run->until_ms) {
+        return false;
+    }
+    const char *requester = find_requester(e);
+    const char *writer = TEXT_FORMAT("%s at %s", run->writer->principal, run->writer->host);
+    return starts_with(requester, writer) && strchr(" ;", requester[strlen(writer)]) != nullptr;
+}
+
+static bool is_request(const struct model_event *e)
+{
+    return history_kind_info(e->kind)->event_class == HISTORY_CLASS_CHANGES;
+}
+
+/* Returns the incident's first request that no stored change accounts for, or NULL. */
+static const struct model_event *find_other_request(const struct builder *b,
+                                                    const struct model_event *incident)
+{
+    const struct model_event *e = incident->next;
+    while (e != nullptr && (!is_request(e) ||
+                            ARRAY_ANY(run, b->runs.items, b->runs.count, is_request_of(e, run)))) {
+        e = e->next;
+    }
+    return e;
+}
+
+/* Returns the name of the request's principal or, if there was no login, its address. */
+static const char *name_requester(struct builder *b, const struct model_event *e)
+{
+    static const char marker[] = " at ";
+    char *principal = arena_strdup(b->arena, find_requester(e));
+    char *end = strstr(principal, marker);
+    if (end == nullptr) {
+        return nullptr;
+    }
+    char *host = end + strlen(marker);
+    *end = host[strcspn(host, " ;")] = '\0';
+    return shared_change_name_briefly(&(struct shared_writer){principal, .login = host});
+}
+
+/* Call add_stored() first, for b->runs. */
 static void add_incidents(struct builder *b, bool has_requests)
 {
     const struct timeline *t = timeline_of(b->model);
     FOR_EACH(incident, t->incidents, t->incident_count) {
-        const struct model_event *first = incident->next;
         if (incident->at_ms < b->from_ms) {
             continue;
         }
         bool has_failed = is_failure(incident);
-        if (has_failed ||
-            (has_requests && history_kind_info(first->kind)->event_class == HISTORY_CLASS_CHANGES &&
-             !is_stored_change(b->model, first))) {
+        const struct model_event *request =
+            has_requests && !has_failed && is_request(incident->next)
+                ? find_other_request(b, incident)
+                : nullptr;
+        if (has_failed || request != nullptr) {
             struct handover_event *e =
                 add_event(b, has_failed ? HANDOVER_INCIDENT : HANDOVER_REQUEST, *incident);
-            e->text = arena_printf(b->arena, "%s: %s", incident->object, incident->what);
+            /* The summary has only the first request's text, which may be that of a change. */
+            const struct model_event *shown =
+                request != nullptr && request != incident->next ? request : incident;
+            e->text = arena_printf(b->arena, "%s: %s", shown->object, shown->what);
+            e->by = request != nullptr ? name_requester(b, request) : nullptr;
         }
+    }
+}
+
+static void add_work(struct builder *b, int64_t since_ms, const char *view, const char *what)
+{
+    int64_t at_ms = since_ms > 0 ? since_ms : model_now_ms(b->model);
+    struct handover_event *e = add_event(b, HANDOVER_WORK, new_event(b, at_ms, "", what));
+    e->name = e->text;
+    e->view = view;
+    e->is_open = true;
+}
+
+/* A change that only starts such work has ended long before the work does. */
+static void add_cluster_work(struct builder *b)
+{
+    const struct model_healing *healing = model_healing_of(b->model);
+    int64_t move_count = b->model->counted[MODEL_REASON_REASSIGNING];
+    FOR_EACH(goal, healing->goals, healing->goal_count) {
+        if (goal->state != HEALING_GOAL_DONE && goal->state != HEALING_GOAL_PROPOSED) {
+            struct model_cause cause = model_goal_cause(goal);
+            add_work(b, goal->since_ms, "self-healing", model_cause_text(&cause, TEXT_BUFFER));
+            move_count -= goal->moves_running;
+        }
+    }
+    FOR_EACH(mark, healing->marks, healing->mark_count) {
+        add_work(b, mark->since_ms, "brokers",
+                 TEXT_FORMAT("broker %" PRId32 " is in maintenance", mark->broker));
+    }
+    if (move_count > 0) {
+        add_work(b, 0, "reassignments",
+                 TEXT_FORMAT("%s %s being reassigned", TEXT_COUNT(move_count),
+                             move_count == 1 ? "partition is" : "partitions are"));
     }
 }
 
@@ -184,9 +293,10 @@ DEFINE_ORDER(open_first, struct handover_event, COMPARE(b->is_open, a->is_open),
 struct handover handover_list(const struct model *m, int64_t from_ms, struct arena *arena)
 {
     struct builder b = {m, arena, .from_ms = from_ms};
+    add_stored(&b, true);
     add_incidents(&b, true);
     add_stalls(&b);
-    add_stored(&b, true);
+    add_cluster_work(&b);
     ARRAY_SORT(b.list.items, b.list.count, open_first);
     return b.list;
 }

@@ -14,6 +14,7 @@ enum handover_type {
     HANDOVER_REQUEST, /* A change in the nodes' audit lines that no stored change accounts for. */
     HANDOVER_NOTE,
     HANDOVER_MUTE,
+    HANDOVER_WORK, /* Moves that the cluster makes without a console, or a broker's maintenance. */
     HANDOVER_TYPE_COUNT
 };
 
@@ -23,11 +24,12 @@ struct handover_event {
     enum handover_type type;
     const char *text;   /* A sentence that includes the object. */
     const char *name;   /* The id of a stored entry, or the group of a stall; otherwise NULL. */
-    const char *by;     /* The short name of a stored entry's author, or NULL. */
-    const char *author; /* The same with the address and the principal. */
+    const char *by;     /* The short name of an entry's or a request's author, or NULL. */
+    const char *author; /* An entry's, with the address and the principal; otherwise NULL. */
+    const char *view;   /* The name of the view that has the details of work; otherwise NULL. */
     const char *status; /* Of a change; otherwise NULL. */
     bool is_own;
-    bool is_open; /* A change is running or interrupted, or a stall goes on. */
+    bool is_open; /* A change is running or interrupted, or a stall or work goes on. */
     bool can_undo;
 };
 

@@ -52,7 +52,7 @@ DEFINE_ROW_TEST(has_problem, struct handover_event, is_failure(it) || it->is_ope
 
 static const struct column columns[] = {
     {"time", 5, 11, TEXT_LEFT, 0, .value = time_value},
-    {"by", 2, 14, TEXT_LEFT, 0, .value = by_value},
+    {"by", 8, 15, TEXT_LEFT, 0, .value = by_value},
     {"what happened", 56, 0, TEXT_LEFT, 0, .value = text_value},
     {"change", 22, 22, TEXT_LEFT, 3, .value = id_value},
 };
@@ -79,6 +79,7 @@ static bool open_row(UNUSED const struct view *v, const struct row *row, struct 
     const struct handover_event *e = row->item;
     *to = e->type == HANDOVER_CHANGE  ? VIEW_TARGET(view_named("change"), .name = e->name)
           : e->type == HANDOVER_STALL ? VIEW_TARGET(view_named("group"), .group = e->name)
+          : e->type == HANDOVER_WORK  ? VIEW_TARGET(view_named(e->view))
                                       : VIEW_TARGET(&view_incident, .events.id = e->event.id);
     return e->type != HANDOVER_NOTE && e->type != HANDOVER_MUTE;
 }
@@ -150,6 +151,7 @@ const struct view_ops view_handover = {
     .head = add_head,
     .details = add_details,
     .detail_rows = 6,
-    LISTING(.needs = NEEDS_HISTORY, .shell_parts = 1u << MODEL_SHARED, .poll = events_poll_past,
-            .json = encode_handover),
+    LISTING(.needs = NEEDS_HISTORY,
+            .shell_parts = 1u << MODEL_SHARED | 1u << MODEL_REASSIGNMENTS | 1u << MODEL_HEALING,
+            .poll = events_poll_past, .json = encode_handover),
 };

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "console/core/change_journal/cluster_changes.h"
 #include "console/core/change_journal/shared_change.h"
 #include "console/core/engine/action_ops.h"
 #include "console/core/feature.h"
@@ -142,6 +143,11 @@ static void test_every_other_kind_can_be_undone_by_colleagues(UNUSED void **stat
     }
 }
 
+static void format_old_value(const struct action_row *row, char out[TEXT_MAX])
+{
+    text_add(out, "%s", row->from_text);
+}
+
 static void test_a_plan_with_a_secret_is_withheld(UNUSED void **state)
 {
     static const struct {
@@ -155,11 +161,14 @@ static void test_a_plan_with_a_secret_is_withheld(UNUSED void **state)
                  {"store.options", "user=ann;password=PRIVATE", true},
                  {"orders plugin.api.key", "PRIVATE", true}};
     FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
-        struct action a = {.spec.ops = &action_alter_configs};
+        struct action_ops ops = action_alter_configs;
+        ops.preview.row = format_old_value;
+        struct action a = {.spec.ops = &ops};
         action_resource_begin(&a.plan, 1);
         action_resource_row(&a.plan, c->name, c->value, nullptr);
         struct shared_change change = encode(&a);
-        if ((change.body.size == 0) != c->is_withheld) {
+        bool has_first_row = json_is_string(json_object_get(change.summary, "first_row"));
+        if ((change.body.size == 0) != c->is_withheld || has_first_row == c->is_withheld) {
             fail_msg("%s=%s", c->name, c->value);
         }
         shared_change_free(&change);
@@ -248,6 +257,37 @@ static void test_a_colleagues_status_replaces_only_an_older_one(UNUSED void **st
     }
 }
 
+/* A console reads the plan of a running change, and the console of that change is then killed. */
+static void test_a_lapse_reaches_a_plan_that_was_read_before(UNUSED void **state)
+{
+    static const char id[] = "20260101-000000-00";
+    struct shared_writer ann = {"User:ann", "10.0.0.7", .login = "ann"};
+    struct list_shared_entries_response_object object = {ACL_CLUSTER, wire_str(""), 1 << ACL_ALTER};
+    struct list_shared_entries_response_entry stored = {.id = wire_str(id),
+                                                        .version = 5,
+                                                        .lease = SHARED_LEASE_HELD,
+                                                        .summary = wire_str("{}"),
+                                                        .objects = {&object, 1}};
+    stored.author.principal = stored.author.host = stored.author.login = wire_str("ann");
+    stored.editor = stored.author;
+    struct shared_entry listed = {id,  SHARED_CHANGE,  5, SHARED_LEASE_HELD, ann,
+                                  ann, .summary = "{}"};
+    struct cluster_changes changes = {
+        .listing = &(struct shared_entries){.is_read = true, .items = &listed, .count = 1},
+        .plan = &(struct list_shared_entries_response){.entries = {&stored, 1}},
+        .plan_version = 5};
+    memcpy(changes.plan_id, id, sizeof id);
+    int64_t edition = cluster_changes_edition(&changes, id);
+
+    listed.lease = SHARED_LEASE_LAPSED;
+    assert_int_not_equal(cluster_changes_edition(&changes, id), edition);
+    struct change_entry *entry = nullptr;
+    assert_int_equal(cluster_changes_read(&changes, "/nonexistent", id, &entry, nullptr), ERR_NONE);
+    assert_true(entry->stored.has_plan);
+    assert_false(entry->stored.is_running);
+    change_entry_free(entry);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -259,6 +299,7 @@ TEST_MAIN()
         cmocka_unit_test(test_a_title_loses_its_path),
         cmocka_unit_test(test_a_body_beyond_the_limits_is_not_read),
         cmocka_unit_test(test_a_colleagues_status_replaces_only_an_older_one),
+        cmocka_unit_test(test_a_lapse_reaches_a_plan_that_was_read_before),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

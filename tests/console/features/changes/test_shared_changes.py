@@ -5,6 +5,7 @@ A machine is a state directory. ann and bob are super users, and tom may alter o
 
 import json
 import os
+import re
 import shlex
 import signal
 import subprocess
@@ -175,6 +176,96 @@ def test_last_is_the_users_own_from_any_machine(node, team):
     assert 'is not in the change journal' in Machine(node, 'bob', login='ann').run('change undo last', status=1)
 
 
+def test_last_is_not_that_of_another_person_on_the_same_account(node):
+    ann, amy = Machine(node, 'ann'), Machine(node, 'ann', login='amy')
+    amy.variables |= {'XDG_STATE_HOME': str(ann.home)}
+    ann.run('topic create bastion 1 1')
+    own = ann.change('topic alter bastion segment.jitter.ms=1')
+    other = amy.change('topic alter bastion flush.ms=2000')
+    for options in ('', '--standard-apis'):
+        assert ann.json(f'change describe last {options}')['id'] == own
+        assert amy.json(f'change describe last {options}')['id'] == other
+    assert ann.json('change list --standard-apis')[0]['author'] == 'amy'
+    ann.run('change undo last')
+    assert ann.overrides('bastion') == {'flush.ms': '2000'}
+
+
+def test_without_its_password_a_context_has_this_machines_changes(node):
+    """A script for 0.13.0 gives these commands no password."""
+    ann, bob = Machine(node, 'ann'), Machine(node, 'bob')
+    change = ann.change('topic create offline 1 1')
+    # The change becomes one whose console was killed, in the journal and in the cluster.
+    file = ann.home / f'barnabas/plans/{change}.jsonl'
+    file.write_text(''.join(line for line in file.read_text().splitlines(keepends=True) if '"end"' not in line))
+    bob.wait_for_status(change, 'done')
+    entry = ann.stored(change)[0]
+    summary = json.dumps(json.loads(entry['Summary']) | {'end': ''})
+    ann.write_entry(change, ExpectedVersion=entry['Version'], Login='ann', Summary=summary)
+
+    settings = ann.home / 'barnabas/console.ini'
+    with_password = settings.read_text()
+    settings.write_text(with_password.replace(' password="pw"', ''))
+    output = ann.run('change list')
+    assert 'Create topic offline, by ann: interrupted' in output
+    assert 'the changes of colleagues are missing' in output
+    assert 'no password for user ann' in output
+    assert ann.json('change describe last')['id'] == change
+    assert f'the cluster has not stored the end of change {change}' in ann.run('change forget last')
+    assert bob.listed(change)['status'] == 'interrupted'
+
+    settings.write_text(with_password)
+    ann.run(f'change forget {change}')
+    bob.wait_for_status(change, 'forgotten')
+
+
+def test_a_dry_run_stores_nothing(team):
+    ann, bob, _ = team
+    ann.run('topic create reverted 1 1')
+    change = ann.change('topic alter reverted segment.jitter.ms=5')
+    ann.run('topic alter reverted segment.jitter.ms')
+    bob.wait_for_status(change, 'done')
+    version = bob.stored(change)[0]['Version']
+    assert 'Nothing to do' in bob.run(f'change undo {change} --dry-run')
+    assert bob.stored(change)[0]['Version'] == version
+
+
+def test_the_json_of_describe_has_the_notes(team):
+    ann, bob, _ = team
+    ann.run('topic create noted 2 1')
+    ann.run('topic produce noted one')
+    ann.run('group reset noted earliest noted')
+    assert 'notes' not in bob.json('topic describe noted')[0]
+    for word in ('topic=noted', 'group=noted', 'broker=1', 'cluster'):
+        ann.run(f'note add {word} "about {word}"')
+    ann.run('group mute noted')
+    for line, texts in [
+        ('topic describe noted', ['about topic=noted']),
+        ('topic describe noted --flow', ['about topic=noted']),
+        ('group describe noted', ['', 'about group=noted']),
+        ('broker describe 1', ['about broker=1']),
+        ('cluster describe', ['about cluster']),
+    ]:
+        document = bob.json(line)
+        for row in document if isinstance(document, list) else [document]:
+            assert [note['text'] for note in row['notes']] == texts, line
+    assert 'notes' not in bob.json('partition list noted')[0]
+
+
+@pytest.mark.slow
+def test_a_skip_without_write_on_its_new_topic_creates_nothing(team):
+    ann, _, tom = team
+    ann.run('topic create poisoned 1 1')
+    ann.run('topic produce poisoned bad good')
+    ann.run('group reset poisoned earliest poisoned')
+    ann.run('acl create tom role=operator --confirm cluster')
+    try:
+        output = tom.run('group skip poisoned poisoned-0 0 --confirm poisoned', status=1)
+    finally:
+        ann.run('change undo last --confirm cluster')
+    assert 'this user lacks Write on topic poisoned.dlq' in output
+    assert 'poisoned.dlq' not in ann.run('topic list')
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     'line',
@@ -312,6 +403,9 @@ def test_a_colleague_sees_a_running_plan_and_continues_it():
     running.communicate(timeout=240)
     bob.wait_for_status(change, 'interrupted')
     assert f'barnabas change continue {change}' in bob.run('cluster check', status=None)
+    unfinished = [event['description'] for event in bob.json('cluster describe --handover') if event['unfinished']]
+    assert len(unfinished) == 2
+    assert '1 partition is being reassigned' in unfinished
     bob.run('cluster throttle 1G')
     bob.run(f'change continue {change}')
     row = ann.wait_for_status(change, 'done')
@@ -360,6 +454,7 @@ def test_the_next_operator_learns_of_the_night_and_undoes_a_change():
         ('change', 'done'),
     ], story
     assert (story[3]['id'], story[3]['can_undo']) == (change, True)
+    assert re.fullmatch(r'Alter configs of topic payments: max.message.bytes .* -> 2000000.*', story[3]['description'])
 
     terminal = bob.terminal()
     terminal.expect('last 24h +[12] failures?; 4 changes and 1 note by ann')
@@ -375,3 +470,4 @@ def test_the_next_operator_learns_of_the_night_and_undoes_a_change():
     terminal.keys('y')
     ann.wait_for_status(change, 'undone')
     assert ann.overrides('payments') == {}
+    terminal.expect(r'ann +Alter configs of topic payments \(undone, last updated by bob\)')
