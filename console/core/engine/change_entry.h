@@ -20,7 +20,7 @@ struct stored_change {
     int64_t version;
     int64_t updated_ms;
     const char *short_author; /* The name of the principal or, without one, the login name. */
-    const char *editor;       /* Who wrote it last, as change_entry.author names the creator. */
+    const char *editor;       /* Its last writer, in the form of change_entry.author. */
     const char *title;        /* Without local paths. */
     bool is_own;              /* The author has this console's principal and login name. */
     bool has_other_principal;
@@ -48,7 +48,7 @@ struct change_entry {
     const char *server;     /* The URLs of the REST service that it changed, or empty. */
     const char *user;       /* The login name. */
     const char *author; /* The same, with the host and the principal if the cluster stores it. */
-    /* It comes from the cluster, and this machine has no file of it. Whoever had the rights in
+    /* It comes from the cluster, and this machine has no file of it. A user with the rights in
      * stored.objects may have made up all other members. */
     bool is_remote;
     struct stored_change stored;

@@ -157,8 +157,9 @@ static const struct json_section json_sections[] = {
     {"cluster describe --handover",
      .text = "An array of `{at_ms, kind, description, author, id, status, unfinished, can_undo}`. "
              "What is unfinished comes first, and then the newest. `kind` is `incident`, "
-             "`group_stalled`, `change`, `note`, `mute`, or `request` for a change that was made "
-             "with another tool. Only a `change` has an `id` and a `status`, as in `change list`."},
+             "`group_stalled`, `change`, `note`, `mute`, `work` for the cluster's moves and a "
+             "broker's maintenance, or `request` for a change that was made with another tool. "
+             "Only a `change` has an `id` and a `status`, as in `change list`."},
     {"cluster describe --id",
      .text = "An object, `{cluster_id}`. It takes no snapshot and needs no rights on the cluster, "
              "so it suits health checks. It waits up to `--timeout` for a broker, and exits with 1 "

@@ -309,7 +309,7 @@ bool partition_replay_plan(struct action_plan *plan, const struct action_spec *s
     plan->needs_verification = true;
     if (!entry->is_remote) { /* The engine names the author of a remote one. */
         PLAN_DETAIL(
-            plan, "action", "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
+            plan, "action", "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->author),
             entry->status[0] == '\0' ? ", unfinished" : ", status: ", TEXT_SAFE(entry->status));
     }
     int total = 0;
