@@ -1,4 +1,5 @@
-"""Tests that the hand-over tells planned stops from failures, which depends on the wording of the controller's audit lines."""
+"""Tests that the hand-over tells planned stops from failures, which depends on the wording of audit lines."""
+
 import json
 
 import pytest
