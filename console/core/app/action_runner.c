@@ -395,6 +395,12 @@ static bool is_unauthorized_export(const struct runner *p)
            (o->format == FORMAT_CSV || o->plan_path != NULL || o->rollback_path != NULL);
 }
 
+/* The moves of an interrupted change go on, and may end while its continuation is being checked. */
+static bool needs_new_review(const struct action *a)
+{
+    return a->replanned && !(a->spec.entry != NULL && !a->spec.undo && a->plan.already_applied);
+}
+
 static int status_of(const struct runner *p)
 {
     const struct action *a = p->action;
@@ -402,7 +408,7 @@ static int status_of(const struct runner *p)
         return RUN_ACTION_UNKNOWN;
     }
     if (p->start_error.text[0] != '\0' || (!a->plan.possible && !a->plan.already_applied) ||
-        a->replanned) {
+        needs_new_review(a)) {
         return RUN_ACTION_FAILED;
     }
     if (p->options->dry_run && a->plan.is_declared && a->plan.possible) {
@@ -427,7 +433,7 @@ static const char *final_message(const struct runner *p)
     if (p->start_error.text[0] != '\0') {
         return p->start_error.text;
     }
-    if (a->replanned) {
+    if (needs_new_review(a)) {
         return "Nothing was sent: the cluster changed while the plan was being checked. Review the "
                "updated plan and run the command again.";
     }

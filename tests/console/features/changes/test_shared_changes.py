@@ -3,6 +3,7 @@
 A machine is a state directory. ann and bob are super users, and tom may alter only the topic `scratch`.
 """
 
+import fcntl
 import json
 import os
 import re
@@ -53,12 +54,12 @@ class Machine:
         (self.home / 'barnabas/console.ini').touch(mode=0o600)
         (self.home / 'barnabas/console.ini').write_text(settings)
 
-    def start(self, line):
+    def start(self, line, stdout=subprocess.PIPE):
         return subprocess.Popen(
             [BARNABAS, '--timeout', str(self.timeout_s), *shlex.split(line)],
             env=os.environ | self.variables,
             stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
+            stdout=stdout,
             stderr=subprocess.STDOUT,
             text=True,
         )
@@ -413,6 +414,37 @@ def test_a_colleague_sees_a_running_plan_and_continues_it():
     assert 'interrupted' not in ann.run('cluster check', status=None)
     ann.run(f'change undo {change}')
     bob.wait_for_status(change, 'undone')
+
+
+@pytest.mark.slow
+def test_a_plan_that_ends_while_its_continuation_is_checked_is_done():
+    cluster = Cluster(2, controllers=1).start()
+    ann, bob = Machine(cluster, login='ann'), Machine(cluster, login='bob')
+    ann.run('topic create moved 1 1')
+    target = 3 - cluster.wait_in_sync('moved', 1, 1)[0]['leader']
+    ann.run('topic produce moved', stdin=(os.urandom(50000).hex() + '\n') * 100)
+    running = ann.start(f'partition reassign moved {target} --throttle 1K')
+    wait_for('it moves', lambda: bob.json('partition list --reassignments'))
+    running.send_signal(signal.SIGINT)
+    running.communicate(timeout=240)
+    change = ann.json('change describe last')['id']
+    bob.wait_for_status(change, 'interrupted')
+
+    # A full pipe holds the console between its preview and its check.
+    reader, writer = os.pipe()
+    os.write(writer, b' ' * fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ))
+    resuming = bob.start(f'change continue {change}', stdout=writer)
+    os.close(writer)
+    wait_for('it prints the preview', lambda: 'pipe_write' in Path(f'/proc/{resuming.pid}/wchan').read_text())
+    ann.run('cluster throttle 1G')
+    wait_for('it has moved', lambda: cluster.partitions('moved')[0]['leader'] == target)
+    with os.fdopen(reader) as pipe:
+        output = pipe.read().strip()
+    resuming.communicate(timeout=240)
+    assert resuming.returncode == 0, output
+    assert '1 to change' in output
+    assert 'Nothing to do' in output
+    ann.wait_for_status(change, 'done')
 
 
 @pytest.mark.slow
