@@ -91,7 +91,9 @@ class PipelinedProduce(RecordsTest):
             with self.subTest(seed=seed):
                 self.topic = f'random-faults-{seed}'
                 self.create(partitions, configs=[('max.message.bytes', str(max_bytes))])
-                faults = random.Random(seed).choices(['lost response', 'lost request', 'wrong CRC', None], [1, 1, 1, 12], k=30)
+                faults = random.Random(seed).choices(
+                    ['lost response', 'lost request', 'wrong CRC', None], [1, 1, 1, 12], k=30
+                )
                 _, result = self.produce_through(dict(enumerate(faults, 1)).get, lines(6000, keys=7))
                 assert (result['produced'], result['unknown']) == (6000, 0)
                 assert self.stored_numbers() == {key: list(range(key, 6000, 7)) for key in range(7)}
@@ -99,7 +101,9 @@ class PipelinedProduce(RecordsTest):
     def test_refused_record(self):
         """The batches behind the refused one are in flight, and must not be stored."""
         self.create()
-        _, result = self.produce_through(lambda _: None, lines(1500) + b'0:' + b'y' * 1100000 + b'\n' + lines(3000), status=1)
+        _, result = self.produce_through(
+            lambda _: None, lines(1500) + b'0:' + b'y' * 1100000 + b'\n' + lines(3000), status=1
+        )
         assert (result['produced'], result['unknown'], result['input_completed']) == (1500, 0, 1500)
         assert self.stored_numbers() == {0: list(range(1500))}
 
