@@ -68,7 +68,7 @@ static void draw_chart(const struct past_chart *from, struct screen *s, struct a
         values[i + 1] = !from->is_lag ? day_rate_milli(day, i) : lag > 0 ? lag * MILLI : lag;
         times_ms[i + 1] = MIN(day->start_ms + ((i + 1) * day->series->interval_ms), day->read_ms);
     }
-    values[0] = values[1];
+    values[0] = count > 0 ? values[1] : -1;
     times_ms[0] = day->start_ms;
     struct chart_mark marks[ACTIVITY_STALLS_MAX];
     struct chart chart = {values,

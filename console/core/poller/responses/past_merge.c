@@ -376,8 +376,8 @@ bool past_merge_add(struct past_merge *merge, int32_t broker,
     while (wire_in_left(&in) > 0) {
         LOCAL_ARENA(decoded);
         struct activity_record record;
-        if (!is_in_budget(merge) || wire_decode_within(&wire_activity_record, 0, &in, &record, &decoded,
-                                                   merge->max_bytes) != ERR_NONE) {
+        if (!is_in_budget(merge) || wire_decode_within(&wire_activity_record, 0, &in, &record,
+                                                       &decoded, merge->max_bytes) != ERR_NONE) {
             return false;
         }
         add_record(merge, &record, source);

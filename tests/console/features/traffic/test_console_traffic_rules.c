@@ -64,7 +64,11 @@ static const struct {
     {.name = "a holiday", "osssssss", HOUR, TRAFFIC_USUAL},
     {.name = "between bursts", "bbbbbbbb", 14 * MINUTE, TRAFFIC_USUAL},
     {.name = "three missing bursts", "bbbbbbbb", 15 * MINUTE, TRAFFIC_QUIET},
-    {.name = "random bursts", "bbbbbbbb", 30 * MINUTE, TRAFFIC_PAUSED, .long_pause_ms = 18 * MINUTE},
+    {.name = "random bursts",
+     "bbbbbbbb",
+     30 * MINUTE,
+     TRAFFIC_PAUSED,
+     .long_pause_ms = 18 * MINUTE},
     {.name = "a longer gap yesterday", "bobbbbbb", HOUR, TRAFFIC_PAUSED},
     {.name = "nightly pauses", "ssssssss", 2 * MINUTE, TRAFFIC_QUIET, .long_pause_ms = 18 * MINUTE},
     {.name = "chance", "llllllll", 6 * MINUTE, TRAFFIC_PAUSED},
@@ -81,7 +85,8 @@ static void test_silences(UNUSED void **state)
 {
     FOR_EACH(row, silences, ARRAY_LENGTH(silences)) {
         int64_t last_ms = row->last_write_ms != 0 ? row->last_write_ms : TUESDAY_MS;
-        struct silence_evidence evidence = {last_ms, .restart_ms = row->restart_ms, .long_pause_ms = row->long_pause_ms};
+        struct silence_evidence evidence = {last_ms, .restart_ms = row->restart_ms,
+                                            .long_pause_ms = row->long_pause_ms};
         for (int i = 0; i < USUAL_WINDOWS; i++) {
             evidence.windows[i] = window_of(row->windows[i]);
         }

@@ -126,21 +126,18 @@ static void test_weeks_that_once_raised_a_report(UNUSED void **state)
         uint64_t seed;
         enum pattern pattern;
     } weeks[] = {
-        {300, PATTERN_OFFICE_HOURS},  /* These open earlier than a week before. */
-        {315, PATTERN_OFFICE_HOURS},
-        {345, PATTERN_OFFICE_HOURS},
-        {305, PATTERN_NIGHTLY_JOB},   /* These run longer than a week before. */
-        {347, PATTERN_NIGHTLY_JOB},
-        {347, PATTERN_NIGHTLY_EXTRA},
-        {318, PATTERN_HOURLY_EXTRA},  /* Its runs last three minutes. */
-        {330, PATTERN_ON_AND_OFF},    /* These pause for over 20 minutes. */
-        {336, PATTERN_ON_AND_OFF},
-        {420, PATTERN_ON_AND_OFF},
+        {300, PATTERN_OFFICE_HOURS}, /* These open earlier than a week before. */
+        {315, PATTERN_OFFICE_HOURS}, {345, PATTERN_OFFICE_HOURS},
+        {305, PATTERN_NIGHTLY_JOB}, /* These run longer than a week before. */
+        {347, PATTERN_NIGHTLY_JOB},  {347, PATTERN_NIGHTLY_EXTRA},
+        {318, PATTERN_HOURLY_EXTRA}, /* Its runs last three minutes. */
+        {330, PATTERN_ON_AND_OFF},   /* These pause for over 20 minutes. */
+        {336, PATTERN_ON_AND_OFF},   {420, PATTERN_ON_AND_OFF},
         {432, PATTERN_ON_AND_OFF},
     };
-    assert_int_equal(ARRAY_SUM(int, week, weeks, ARRAY_LENGTH(weeks),
-                               raises_report(week->seed, week->pattern)),
-                     0);
+    assert_int_equal(
+        ARRAY_SUM(int, week, weeks, ARRAY_LENGTH(weeks), raises_report(week->seed, week->pattern)),
+        0);
 }
 
 /* Faults. Each starts at sim->now_ms, and returns the client that its report must name. */
