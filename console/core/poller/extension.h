@@ -188,6 +188,8 @@ void poll_call_send(struct call *c, int16_t min_version);
 /* Returns true if request `c` belongs to the current stage of the current poll. Returns false if
  * the poller has moved on without its response. */
 bool poll_call_is_current(const struct call *c);
+/* Restarts the timeout of the current stage, because a response in several pages is arriving. */
+void poll_extend_stage(struct poll *p);
 /* If the response to `c` carried an error, saves that error until the end of the poll. Otherwise a
  * successful response from another broker would overwrite it. */
 void poll_keep_error(const struct call *c);

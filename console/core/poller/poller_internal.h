@@ -80,7 +80,5 @@ int64_t poll_partition_count(const struct poll *p);
 void poll_note_failure(struct poll *p, enum model_part_id part, const char *text);
 /* Counts a request that does not use poll_call_send() towards the rate limit. */
 void poll_count_request(struct poll *p, int32_t broker);
-/* Restarts the timeout of the current stage, because a response in several pages is arriving. */
-void poll_extend_stage(struct poll *p);
 /* Sends DescribeCluster instead of Metadata when bootstrapped from controllers (KIP-919). */
 void poll_request_controllers(struct poll *p);

@@ -20,6 +20,8 @@ struct traffic_memory {
     struct surge rate_surge; /* As of then. */
     struct usual_rate rate;
     struct time_lookup *lookup; /* NULL unless one is in progress. */
+    int64_t retry_ms;           /* When a lookup that has failed is repeated, or 0. */
+    int64_t retry_pause_ms;     /* It doubles with each failure in a row. */
 };
 
 struct topic_traffic_facts {

@@ -1,8 +1,10 @@
 /* Requests the past of the suspects (suspects.h): their stored week, and then the time index.
  *
  * Happy path: the week arrives after the leaders' stage. The watermarks' stage sends the first
- * probes of each lookup, and the last stage the others, if the first ones leave a suspicion.
- * Failure modes: no request is needed for anything else, so a failure only leaves a topic unjudged.
+ * probes of each lookup. If they leave a suspicion, the others follow, a dozen at a time. A lookup
+ * that outlasts its stage continues in the last stage, and then in the next poll.
+ * Failure modes: no request is needed for anything else, so a failure only leaves a topic unjudged
+ * until its lookup is repeated.
  */
 #include "common/wire/kafka_error.h"
 #include "console/core/poller/extension.h"
@@ -14,6 +16,7 @@
 
 /* A broker may read from disk for each partition of each probe. */
 enum { PARTITIONS_PER_POLL = 256, FIRST_TIMESTAMP_VERSION = 1 };
+enum { PROBES_IN_FLIGHT = 12, FIRST_POLL_PATIENCE_MS = 5000 };
 
 static struct time_lookup *lookup_of(const struct model_topic *t)
 {
@@ -21,10 +24,21 @@ static struct time_lookup *lookup_of(const struct model_topic *t)
     return memory != nullptr ? memory->lookup : nullptr;
 }
 
+/* A broker answers a connection's requests in order. If 90 probes of 0.1 s each were sent at once,
+ * the later ones would time out, and the console would call the broker unresponsive. */
+static int count_due_probes(const struct time_lookup *lookup)
+{
+    bool is_answered = ARRAY_ALL(probe, lookup->probes, lookup->sent, probe->missing_count == 0);
+    return is_answered ? MIN(time_index_count_wanted(lookup) - lookup->sent, PROBES_IN_FLIGHT) : 0;
+}
+
+static void send_due_probes(struct poll *p);
+
 /* The call's at_ms is the index of the probe. A lookup that was planned later has other times. */
 static void on_probe(struct call *c, const void *response)
 {
     const struct list_offsets_response *r = response;
+    bool is_due = false;
     FOR_EACH_ITEM(from, r->topics) {
         const struct model_topic *t = untrusted_find_topic(c->poll->draft, from->name);
         struct time_lookup *lookup = lookup_of(t);
@@ -38,6 +52,15 @@ static void on_probe(struct call *c, const void *response)
                                       found->timestamp);
             }
         }
+        is_due |= count_due_probes(lookup) > 0;
+        /* A slow broker needs seconds for a lookup. Without it, the first frame would say `ok`. */
+        if (c->poll->round == 1 && poll_call_is_current(c) &&
+            c->sent_ms - lookup->planned_ms < FIRST_POLL_PATIENCE_MS) {
+            poll_extend_stage(c->poll);
+        }
+    }
+    if (is_due && poll_call_is_current(c)) {
+        send_due_probes(c->poll);
     }
 }
 
@@ -88,9 +111,9 @@ static void send_due_probes(struct poll *p)
     size_t capacity = 0;
     FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
         struct time_lookup *lookup = lookup_of(t);
-        if (lookup != nullptr && lookup->sent < time_index_count_wanted(lookup)) {
+        if (lookup != nullptr && count_due_probes(lookup) > 0) {
             struct due_lookup *due = MEM_PUSH(all, count, capacity);
-            *due = (struct due_lookup){t, lookup->sent, time_index_count_wanted(lookup)};
+            *due = (struct due_lookup){t, lookup->sent, lookup->sent + count_due_probes(lookup)};
             lookup->sent = due->end;
         }
     }

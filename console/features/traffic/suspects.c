@@ -10,6 +10,7 @@ enum { MAX_SUSPECTS = 48 };
 
 constexpr int64_t LEARNED_FOR_MS = 10 * USUAL_MINUTE_MS;
 constexpr int64_t LOOKUP_TIMEOUT_MS = 30'000;
+constexpr int64_t FIRST_RETRY_MS = 10'000;
 /* A consumer that assigns partitions itself is no member, but it repeats its commits. */
 constexpr int64_t RECENT_COMMIT_MS = 5 * USUAL_MINUTE_MS;
 
@@ -211,9 +212,11 @@ static struct suspect *find_suspects(const struct model *m, size_t *count)
         struct suspect s = {t, .silence = suspects_find_silence(m, t)};
         bool is_silent = s.silence.last_write_ms != 0;
         s.surge = is_silent ? (struct surge){} : suspects_find_surge(m, t);
-        if (memory_of(t)->lookup == nullptr &&
-            (is_silent ? suspects_usual_silence(t, &s.silence) == nullptr
-                       : needs_rate(m, t, &s.surge))) {
+        const struct traffic_memory *memory = memory_of(t);
+        bool retries = memory->retry_ms != 0 && model_now_ms(m) >= memory->retry_ms;
+        if (memory->lookup == nullptr &&
+            (is_silent ? retries || suspects_usual_silence(t, &s.silence) == nullptr
+                       : (retries && s.surge.rate_milli > 0) || needs_rate(m, t, &s.surge))) {
             *MEM_PUSH(all, *count, capacity) = s;
         }
     }
@@ -247,6 +250,7 @@ static void learn_silence(struct model *draft, const struct model_topic *t, int6
     if (lookup != nullptr) {
         time_index_read_silence(lookup, &evidence);
     }
+    memory->retry_ms = 0;
     memory->silence_ms = last_write_ms;
     memory->silence = usual_learn_silence(&evidence);
 }
@@ -267,6 +271,7 @@ static struct usual_rate learn_stored_rate(const struct model *m, const struct s
 static void remember_rate(struct model *draft, const struct suspect *s, struct usual_rate usual)
 {
     struct traffic_memory *memory = change_memory(draft, s->topic);
+    memory->retry_ms = 0;
     memory->rate_ms = model_now_ms(draft);
     memory->rate_surge = s->surge;
     memory->rate = usual;
@@ -328,7 +333,7 @@ void suspects_plan_lookups(struct model *draft, int partition_budget)
     }
 }
 
-/* A lookup that fails leaves nothing known, and is repeated only after ten minutes. */
+/* A lookup that fails is repeated, so that a broker that was slow once hides no fault. */
 static void finish_lookup(struct model *draft, const struct model_topic *t)
 {
     struct traffic_memory *memory = change_memory(draft, t);
@@ -345,9 +350,10 @@ static void finish_lookup(struct model *draft, const struct model_topic *t)
         time_index_read_rate(lookup, &evidence);
         evidence.short_burst_records = stored_past_find_short_burst(draft, t, lookup->event_ms);
         memory->rate = usual_learn_rate(&evidence);
-    } else {
-        memory->rate_ms = MAX(model_now_ms(draft) - USUAL_HOUR_MS + LEARNED_FOR_MS, 1);
     }
+    int64_t pause_ms = MIN(MAX(2 * memory->retry_pause_ms, FIRST_RETRY_MS), LEARNED_FOR_MS);
+    memory->retry_pause_ms = is_done ? 0 : pause_ms;
+    memory->retry_ms = is_done ? 0 : model_now_ms(draft) + pause_ms;
 }
 
 static void sample_end_offsets(struct model *draft, const struct model_topic *t)

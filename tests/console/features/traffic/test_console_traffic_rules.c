@@ -378,6 +378,38 @@ static void test_a_silence_needs_a_reader_and_a_writable_topic(UNUSED void **sta
     model_unref(expect_after(m, 0, ""));
 }
 
+static const struct model *poll_for(struct sim *sim, const struct model *m, int minutes)
+{
+    for (int i = 0; i < minutes; i++) {
+        sim_run(sim, MINUTE);
+        m = sim_poll(sim, m, sim->now_ms);
+    }
+    return m;
+}
+
+static void test_a_lookup_that_fails_is_repeated(UNUSED void **state)
+{
+    for (int factor = 0; factor <= 30; factor += 30) {
+        struct sim sim = sim_new(1, PATTERN_FLAT);
+        sim.rate = 5;
+        sim_run(&sim, 8 * USUAL_DAY_MS);
+        sim_start_recording(&sim);
+        sim_run(&sim, 20 * MINUTE);
+        sim.factor = factor;
+        sim.loses_probes = true;
+        const struct model *m = poll_for(&sim, nullptr, 5);
+        assert_string_equal(model_describe_symptoms(m, TEXT_BUFFER), "");
+        sim.loses_probes = false;
+        m = poll_for(&sim, m, 3);
+        assert_string_equal(model_describe_symptoms(m, TEXT_BUFFER),
+                            factor == 0 ? "applications: 1 gone quiet" : "applications: 1 surging");
+        int probe_count = sim.probe_count;
+        model_unref(poll_for(&sim, m, 3));
+        assert_int_equal(sim.probe_count, probe_count);
+        sim_free(&sim);
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -387,6 +419,7 @@ TEST_MAIN()
         cmocka_unit_test(test_a_job_that_ran_when_recording_began_has_not_moved),
         cmocka_unit_test(test_a_drained_broker_that_is_down_causes_no_surge),
         cmocka_unit_test(test_an_old_silence_is_examined_before_a_steady_rate),
+        cmocka_unit_test(test_a_lookup_that_fails_is_repeated),
         cmocka_unit_test(test_a_surge_keeps_its_start_until_it_ends),
         cmocka_unit_test(test_a_move_ends_with_a_reader_and_becomes_a_silence),
         cmocka_unit_test(test_a_silence_needs_a_reader_and_a_writable_topic)};

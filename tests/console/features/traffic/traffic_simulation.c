@@ -351,9 +351,11 @@ static void answer_probes(struct sim *sim, const struct model *draft)
             struct time_probe *probe = &lookup->probes[lookup->sent++];
             size_t index = find_batch(log, probe->at_ms);
             bool is_found = index < log->count;
-            time_index_add_answer(probe, draft->topics[i].partitions,
-                                  is_found ? offset_at(log, probe->at_ms) : -1,
-                                  is_found ? log->batches[index].at_ms : -1);
+            if (!sim->loses_probes) {
+                time_index_add_answer(probe, draft->topics[i].partitions,
+                                      is_found ? offset_at(log, probe->at_ms) : -1,
+                                      is_found ? log->batches[index].at_ms : -1);
+            }
             sim->probe_count++;
         }
     }

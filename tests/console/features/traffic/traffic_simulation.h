@@ -60,6 +60,7 @@ struct sim {
     int release;
     struct sim_log logs[SIM_TOPICS];
     int probe_count; /* Of all polls so far. */
+    bool loses_probes;
     /* If set, it is called just before a write that ends a pause of a minute or more. */
     void (*before_write)(struct sim *sim, int64_t now_ms);
 };
