@@ -2,10 +2,10 @@
 import concurrent.futures
 import contextlib
 import dataclasses
-import functools
 import json
 import logging
 import os
+import select
 import shlex
 import shutil
 import subprocess
@@ -50,6 +50,12 @@ class Output:
         return '\n    '.join(['exit status %d' % self.status, *(self.stdout + self.stderr).splitlines()])
 
 
+def is_readable(sock):
+    poller = select.poll()
+    poller.register(sock, select.POLLIN)
+    return bool(poller.poll(0))
+
+
 def internal_name(node):
     return 'node%d.internal' % node.node_id
 
@@ -62,6 +68,7 @@ class Deployment(Cluster):
     """
     followers = ()  # The nodes that have a replica of each partition, unless a fault chooses others.
     topic_prefix = ''
+    _conn = None
 
     def __init__(self, random, layout, *settings, is_secure=False, shares_listener=False, **options):
         voters, brokers = LAYOUTS[layout]
@@ -121,10 +128,12 @@ class Deployment(Cluster):
         for node in [node.start(wait=False) for node in self.nodes[:count] if not node.is_running()]:
             node.wait_ready()
 
-    @functools.cached_property
+    @property
     def conn(self):
-        """A connection to node 1. Delete this attribute after a restart of that node."""
-        return resources.register(contextlib.ExitStack()).enter_context(self.broker(1).connect())
+        """A connection to node 1. It is replaced once the node has closed it, by a restart or after connections.max.idle.ms."""
+        if not self._conn or is_readable(self._conn.sock):
+            self._conn = resources.register(contextlib.ExitStack()).enter_context(self.broker(1).connect())
+        return self._conn
 
     def execute(self, line, data=''):
         """Runs the console through a shell, into which an operator would paste its advice."""

@@ -99,7 +99,6 @@ def create(deployment, topics, is_stored):
             path.unlink()
     for node in nodes if is_stored else ():
         write_activity(node, led[node], topic_ids)
-    del deployment.conn
     deployment.start_nodes(len(nodes))
     for topic in topics:
         topic.batches, topic.writer = None, Writer(topic, topic.client_id)

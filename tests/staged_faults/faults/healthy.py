@@ -182,7 +182,6 @@ class Soak:
         if not self.ending.wait(after_s):
             with self.restart_lock:
                 self.restart_nodes()
-            del self.deployment.conn
 
     def restart_nodes(self):
         for node in self.random.sample(self.deployment.nodes, len(NODES)):
