@@ -211,8 +211,8 @@ static void acknowledge_batch(struct record_producer *p, int32_t partition, int6
     struct partition_queue *q = &p->queues[partition];
     const struct queued_batch *batch = q->batches[0];
     /* Later records on other partitions must not keep a failing partition from timing out. */
-    ASSERT(!list_empty(&p->assigned));
-    if (batch->first->owner == oldest_of(&p->assigned)) {
+    const struct submission *owner = batch->first->owner;
+    if (&owner->link == p->assigned.next) {
         restart_deadline(p);
     }
     struct queued_record *record = batch->first;
