@@ -3,6 +3,7 @@
 #include <ftw.h>
 #include <signal.h>
 
+#include "console/client/config/client_config.h"
 #include "console/core/app/commands.h"
 #include "console/core/app/options.h"
 #include "console/core/app/output/print_view_once.h"
@@ -167,6 +168,8 @@ static void run_line(char *line)
         fprintf(stderr, "%s\n", text.text);
         abort();
     }
+    struct settings *settings = client_config_new();
+    o.target.settings = settings;
     FILE *output = stdout;
     FILE *errors = stderr;
     FILE *discarded = fopen("/dev/null", "w");
@@ -179,6 +182,7 @@ static void run_line(char *line)
     stdout = output;
     stderr = errors;
     fclose(discarded);
+    client_config_free(settings);
 }
 
 void console_commands_run(size_t number)
