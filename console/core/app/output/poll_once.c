@@ -19,6 +19,7 @@ struct once {
     uint64_t began_ms;
     bool announced; /* The user has been told about the wait. */
     bool polls_at_once;
+    bool has_repeated; /* A poll was repeated because a group changed during it. */
     struct session session;
     bool rejected;       /* True if authentication failed, so retrying is pointless. */
     once_printer *print; /* NULL unless the command watches. */
@@ -52,12 +53,27 @@ static void on_deadline(void *ctx)
     }
 }
 
+/* A poll learns a group's type, and then describes it with that type's API. The request fails if
+ * the group has been deleted in between, or if its first member has changed the type. */
+static bool has_group_changed_during_poll(const struct model *m)
+{
+    return ARRAY_ANY(g, m->groups, m->group_count,
+                     g->members_state == MODEL_FAILED && g->error != NULL &&
+                         ends_with(g->error, kafka_error_name(KAFKA_GROUP_ID_NOT_FOUND)));
+}
+
 static void continue_or_stop(struct once *o)
 {
     enum { ANNOUNCE_AFTER_MS = 1000 };
     int64_t elapsed_ms = (int64_t)(uv_now(&o->session.loop) - o->began_ms);
     int64_t left_ms =
         o->duration_ms == NULL ? 0 : o->duration_ms(o->options, o->session.model) - elapsed_ms;
+    if (left_ms <= 0 && !o->has_repeated && has_group_changed_during_poll(o->session.model)) {
+        o->has_repeated = true;
+        session_set_deadline(&o->session, o->options->timeout_ms);
+        poll_now(o->session.poll);
+        return;
+    }
     if (left_ms <= 0) {
         session_stop(&o->session);
         return;
