@@ -120,7 +120,8 @@ static bool may_still_run(const struct model_broker *b, enum fetching fetching)
 static bool reports_new_process(const struct model *m, const struct model_broker *b)
 {
     const struct link_report *report = links_find_report(m, b->id);
-    return report != nullptr && report->started_ms > broker_status_of(b)->read_ms &&
+    int64_t read_ms = broker_status_of(b)->read_ms; /* 0 if this console has seen no process. */
+    return report != nullptr && read_ms != 0 && report->started_ms > read_ms &&
            m->taken_ms - report->started_ms < RESTART_PROGRESS_MS;
 }
 
