@@ -410,8 +410,9 @@ bool node_client_is_ready(const struct node_client *client)
 
 bool node_client_was_disconnected(const struct client_result *result)
 {
-    /* ERR_ACCESS means that the peer's certificate has been revoked since the handshake. */
-    return !result->not_sent && (result->error == ERR_CLOSED || result->error == ERR_ACCESS);
+    /* ERR_ACCESS means that the peer's certificate has been revoked since the handshake began. It
+     * can also mean a failed login or a rejected certificate, which have their own warnings. */
+    return result->error == ERR_CLOSED || result->error == ERR_ACCESS;
 }
 
 env_conn node_client_conn(const struct node_client *client)

@@ -32,8 +32,9 @@ void node_client_send(struct node_client *client, const struct client_request *r
 void node_client_cancel(struct node_client *client, const void *ctx);
 bool node_client_is_ready(
     const struct node_client *client); /* True once the handshake has completed. */
-/* Returns true if a request has failed because its established connection was closed. The end of a
- * rotation does that to every connection between nodes, so one such failure is no warning. */
+/* Returns true if a request has failed because its connection was closed, even before the request
+ * was sent. The end of a rotation closes every connection between nodes, so one such failure is no
+ * warning. */
 bool node_client_was_disconnected(const struct client_result *result);
 /* Returns the current connection, or a zeroed handle. */
 env_conn node_client_conn(const struct node_client *client);

@@ -28,6 +28,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/replica/follower/fetcher_internal.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/rpc/node_client.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages/fetch.h"
 
@@ -172,9 +173,7 @@ static void handle_response(const struct fetch_call *call, const struct client_r
     env_timer_cancel(fetcher->manager->env, &fetcher->supersede_timer);
     if (result->error != ERR_NONE) {
         cancel_fetch(fetcher);
-        /* A rotation closes the connection, even just before a request is sent. */
-        back_off_after(fetcher, result->error_message,
-                       result->error == ERR_CLOSED || result->error == ERR_ACCESS);
+        back_off_after(fetcher, result->error_message, node_client_was_disconnected(result));
         return;
     }
     if (fetcher->call_count != fetcher->sent_sequence - call->sequence) {
