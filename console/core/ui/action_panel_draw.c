@@ -31,7 +31,7 @@ static void panel_row(struct panel *p, int indent, const char *text, enum style 
 
 static void panel_text(struct panel *p, const char *label, const char *text, enum style style)
 {
-    int indent = label[0] == '\0' ? 0 : LABEL_CELLS;
+    int indent = label[0] == '\0' ? 0 : MAX(LABEL_CELLS, text_cells(label) + 1);
     if (p->s != NULL) {
         screen_put(p->s, p->row, 0, STYLE_DIM, label);
     }

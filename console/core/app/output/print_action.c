@@ -28,9 +28,10 @@ static int columns_of(FILE *file)
 static void print_detail(const char *label, const char *text, FILE *to)
 {
     enum { LABEL_CELLS = 11 };
-    int cells = isatty(fileno(to)) ? columns_of(to) - LABEL_CELLS - 1 : TEXT_MAX;
+    int indent = MAX(LABEL_CELLS, text_cells(label) + 1);
+    int cells = isatty(fileno(to)) ? columns_of(to) - indent - 1 : TEXT_MAX;
     for (size_t size = 0; (size = text_line(text, cells > 0 ? cells : 1)) > 0; text += size) {
-        fprintf(to, "%-*s%.*s\n", LABEL_CELLS, label, (int)size, text);
+        fprintf(to, "%-*s%.*s\n", indent, label, (int)size, text);
         label = "";
     }
 }
