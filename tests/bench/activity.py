@@ -4,9 +4,9 @@ Each of the TOPICS (10,000) has ten partitions and a group of its own. Node 1 le
 coordinates all groups, so it asks node 2 for the other high watermarks. It gets a past in which every topic and group
 was always active.
 
-Its CPU time is measured for SECONDS (300) before it has groups or a past, and again with both. Meanwhile every topic
-gets a record each 30 seconds. The difference includes the samples of all groups and the saves of all files. Recording
-cannot be turned off, so both runs record the batches; the time for one batch is printed separately.
+For SECONDS (300), every topic then gets a record each 30 seconds, and `perf` samples the broker's stacks. The past
+cannot be turned off, and other background work varies by more than the past costs, so two runs cannot be compared.
+A stack counts if it passes through one of SOURCES. This needs Debian's linux-perf, and root.
 
 So little traffic does not fill the buffers of recent samples, so their limit is added to the measured memory.
 """
@@ -15,10 +15,10 @@ import contextlib
 import re
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
-from tests.bench.broker_helpers import cpu_us
 from tests.support.cluster import KAFKA_TIMEOUTS, Cluster, read
 from tests.support.programs import BUILD
 from tests.support.record_batch_builder import batch
@@ -27,6 +27,8 @@ PARTITIONS = 10
 CHUNK = 100
 ROUND_S = 30
 RECORD = batch(1, 100)
+STACKS_PER_S = 499
+SOURCES = re.compile(r'broker/(history/|metrics/sample_log\.|server/(group_sampler|watermarks)\.)')
 # The recent samples, as in broker/memory/README.md.
 SAMPLE_BUFFER_BYTES = 10 << 20
 SAMPLE_BYTES_PER_REPLICA = 48
@@ -65,15 +67,37 @@ def commit(conn, name):
     return response['Topics'][0]['Partitions'][0]['ErrorCode'] == 0
 
 
-def measure_cpu_percent(cluster, names, seconds):
+def output_of(*command, given=None):
+    return subprocess.run(command, input=given, capture_output=True, text=True, check=True).stdout
+
+
+def count_stacks(profile, program):
+    """Returns the number of stacks that pass through SOURCES, and that of all stacks."""
+    text = output_of('perf', 'script', '--input', profile, '--no-inline', '--fields', 'comm,ip,dso')
+    frame = re.compile(rf'(?m)^\s*([0-9a-f]+) \({re.escape(program)}\)')
+    stacks = [set(frame.findall(stack)) for stack in text.strip().split('\n\n')]
+    addresses = sorted(set().union(*stacks))
+    lines = output_of('addr2line', '--exe', program, '--addresses', '--inlines', given='\n'.join(addresses))
+    places = re.split(r'(?m)^0x[0-9a-f]+\n', lines)[1:]
+    counted = {address for address, place in zip(addresses, places, strict=True) if SOURCES.search(place)}
+    assert counted, 'no stack passes through the past; are the line tables missing?'
+    return sum(not counted.isdisjoint(stack) for stack in stacks), len(stacks)
+
+
+def measure_cpu_percents(cluster, names, seconds):
+    """Returns the percent of a core for the past, and for the whole broker."""
     node = cluster.broker(1)
-    with node.connect() as conn:
+    with node.connect() as conn, tempfile.TemporaryDirectory() as folder:
         cluster.until('writable topics', lambda: write(conn, names), 600)
-        began_s, began_us = time.monotonic(), cpu_us(node)
-        for number in range(1, seconds // ROUND_S + 1):
-            assert write(conn, names)
-            time.sleep(max(began_s + number * ROUND_S - time.monotonic(), 0))
-        return (cpu_us(node) - began_us) / 1e4 / (time.monotonic() - began_s)
+        profile, began_s = f'{folder}/profile', time.monotonic()
+        record = f'perf record --quiet --event cpu-clock --freq {STACKS_PER_S} --call-graph dwarf,16384'.split()
+        with subprocess.Popen([*record, '-o', profile, '-p', str(node.process.pid), 'sleep', str(seconds)]) as perf:
+            for number in range(1, seconds // ROUND_S + 1):
+                assert write(conn, names)
+                time.sleep(max(began_s + number * ROUND_S - time.monotonic(), 0))
+        assert perf.returncode == 0
+        counts = count_stacks(profile, str(Path(f'/proc/{node.process.pid}/exe').readlink()))
+    return [100 * count / STACKS_PER_S / seconds for count in counts]
 
 
 def resident_mib_after_start(cluster):
@@ -90,8 +114,7 @@ def main(topic_count=10000, seconds=300):
         with node.connect() as conn:
             create(conn, ['__consumer_offsets'], 1)
             create(conn, names, PARTITIONS)
-        idle_percent = measure_cpu_percent(cluster, names, seconds)
-        with node.connect() as conn:
+            cluster.until('writable topics', lambda: write(conn, names), 600)
             cluster.until('a coordinator', lambda: commit(conn, names[0]))
             assert all(commit(conn, name) for name in names)
         topics = cluster.console('topic list')
@@ -108,10 +131,10 @@ def main(topic_count=10000, seconds=300):
             [f'{BUILD}/tests/bench/history/write_full_activity', node.data], input=pairs, text=True, check=True
         )
         full_mib = resident_mib_after_start(cluster)
-        busy_percent = measure_cpu_percent(cluster, names, seconds)
+        past_percent, all_percent = measure_cpu_percents(cluster, names, seconds)
 
         disk_mib = sum(file.stat().st_size for file in Path(node.data).glob('.barnabas-activity-*')) / 2**20
-        print(f'CPU time: {busy_percent - idle_percent:.2f} % of a core, in addition to {idle_percent:.2f} %')
+        print(f'CPU time: {past_percent:.2f} % of a core; the whole broker takes {all_percent:.2f} %')
         sample_bytes = (SAMPLE_BYTES_PER_REPLICA + SAMPLE_BYTES_PER_OFFSET) * topic_count * PARTITIONS
         past_mib, samples_mib = full_mib - empty_mib, (SAMPLE_BUFFER_BYTES + sample_bytes) / 2**20
         print(f'Memory: {past_mib:.1f} MiB, and at most {past_mib + samples_mib:.1f} MiB with the recent samples')
