@@ -128,6 +128,9 @@ static int run_spec(const struct options *o, struct change_journal *journal,
     return status;
 }
 
+DEFINE_ORDER(by_name, struct action_mark, strcmp(a->topic, b->topic),
+             COMPARE(a->number, b->number))
+
 /* Gives `spec` the rows of `v` that pass --filter as its marks. Returns an exit status. */
 static int mark_shown_rows(const struct options *o, struct view *v, struct action_spec *spec)
 {
@@ -148,6 +151,8 @@ static int mark_shown_rows(const struct options *o, struct view *v, struct actio
         spec->marks[spec->mark_count++] = (struct action_mark){
             arena_strdup(&spec->arena, id.name), has_partitions ? (int32_t)id.number : -1};
     }
+    /* The table ranks by recent activity, so a dry run and the change could differ in order. */
+    ARRAY_SORT(spec->marks, spec->mark_count, by_name);
     return RUN_ACTION_DONE;
 }
 
