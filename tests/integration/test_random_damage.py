@@ -61,6 +61,7 @@ class Flipper:
         self.batches = collections.defaultdict(list)  # By path. Each batch is parsed before it can be damaged.
         self.damaged = collections.defaultdict(set)  # The nodes, by partition and base offset.
         self.history = []
+        self.backoffs_ms = itertools.count(15000)  # A repeated value would write no record.
 
     def known_batches(self, path):
         try:
@@ -90,7 +91,7 @@ class Flipper:
     def try_flip(self, broker, kind):
         if kind == METADATA:  # A repair replaces the log with a snapshot, so the log needs new records.
             with Conn(broker.address) as conn:
-                conn.set_broker_config('', 'log.cleaner.backoff.ms', str(15000 + len(self.history)))
+                conn.set_broker_config('', 'log.cleaner.backoff.ms', str(next(self.backoffs_ms)))
         with Paused(broker):
             paths = [path for path in sorted(glob.glob(os.path.join(broker.data, kind))) if os.path.getsize(path) > 0]
             if not paths:
