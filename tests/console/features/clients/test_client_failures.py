@@ -156,7 +156,8 @@ def test_writes_that_time_out_are_not_called_rejected():
         producer(cluster.broker(1), 'gateway', 'meters', batch_of([b'x'], idempotent_producer=(next(ids), 0)), timeout_ms=1)()
 
     with repeating(write):
-        done = check_until(cluster.broker(1), 'writes timing out for client gateway', 'may be stored', 'duplicates')
+        # The line begins with other words once the check has put it below the slow follower.
+        done = check_until(cluster.broker(1), 'gateway', 'REQUEST_TIMED_OUT for meters', 'may be stored', 'duplicates')
     assert 'rejected' not in done.stdout
     assert 'timed-out write' in console(cluster.broker(1), 'client', 'list', '--failures').stdout
     assert cluster.kcat('-C', '-t', 'meters', '-c', '2', '-f', '%o ') == b'0 1 '
