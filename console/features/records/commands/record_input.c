@@ -1,85 +1,169 @@
 #include "console/features/records/commands/record_input.h"
 
-#include <jansson.h>
-
 #include "console/base/clock.h"
 #include "console/base/json_document.h"
-#include "console/base/json_strings.h"
 #include "console/base/text_format.h"
-#include "console/core/text/command.h"
+#include "console/features/records/formats/json_tree.h"
 
-#define HEADER_FIELDS "key key_hex value value_hex"
-#define RECORD_FIELDS                                                                              \
-    HEADER_FIELDS                                                                                  \
-    " topic partition offset timestamp_ms compression transaction marker value_bytes headers"      \
-    " key_decoded key_approximate key_original_hex key_type key_prefix_hex"                        \
-    " key_schema key_schema_id key_schema_guid"                                                    \
-    " value_decoded value_approximate value_original_hex value_type value_prefix_hex"              \
-    " value_schema value_schema_id value_schema_guid"
+/* What follows "key" or "value" in a member's name. A header has only the first two. */
+enum suffix {
+    TEXT,
+    HEX,
+    DECODED,
+    APPROXIMATE,
+    ORIGINAL_HEX,
+    TYPE,
+    PREFIX_HEX,
+    SCHEMA,
+    SCHEMA_ID,
+    SCHEMA_GUID,
+    BYTES,
+    SUFFIX_COUNT
+};
+static const char *const suffixes[SUFFIX_COUNT] = {
+    "",      "_hex",        "_decoded", "_approximate", "_original_hex",
+    "_type", "_prefix_hex", "_schema",  "_schema_id",   "_schema_guid",
+    "_bytes"};
 
-/* Returns NULL if the field is absent or null. */
-static json_t *get_field(const json_t *object, const char *name)
+enum metadata {
+    PARTITION,
+    OFFSET,
+    TIMESTAMP_MS,
+    COMPRESSION,
+    TRANSACTION,
+    MARKER,
+    HEADERS,
+    TOPIC,
+    METADATA_COUNT
+};
+static const char *const metadata_names[METADATA_COUNT] = {
+    "partition",   "offset", "timestamp_ms", "compression",
+    "transaction", "marker", "headers",      "topic"};
+
+/* The members of a record or of a header. An absent one is NULL. */
+struct members {
+    const struct json_node *parts[MESSAGE_PART_COUNT][SUFFIX_COUNT];
+    const struct json_node *metadata[METADATA_COUNT];
+};
+
+static const struct json_node **find_named(const struct json_node **slots, const char *const *names,
+                                           int count, const char *name)
 {
-    json_t *value = json_object_get(object, name);
-    return json_is_null(value) ? NULL : value;
+    int at = FIND_INDEX(i, count, names[i][0] == name[0] && strcmp(names[i], name) == 0);
+    return at >= 0 ? &slots[at] : NULL;
 }
 
-static bool check_fields(json_t *object, const char *known, struct err_text *error)
+/* Returns NULL if `name` is unknown. */
+static const struct json_node **find_slot(struct members *all, const char *name, bool is_header)
 {
-    JSON_FOR_EACH_KEY(name, object) {
-        if (!command_list_contains(known, name)) {
-            return ERR_FAIL(error, false, "unknown field \"%.80s\"", name);
-        }
+    if (starts_with(name, "key")) {
+        return find_named(all->parts[MESSAGE_KEY], suffixes, is_header ? HEX + 1 : BYTES,
+                          name + strlen("key"));
     }
-    err_set(error, "expected an object with the field \"value\", which may be null");
-    return json_object_get(object, "value") != NULL || get_field(object, "value_hex") != NULL;
+    if (starts_with(name, "value")) {
+        return find_named(all->parts[MESSAGE_VALUE], suffixes, is_header ? HEX + 1 : SUFFIX_COUNT,
+                          name + strlen("value"));
+    }
+    return find_named(all->metadata, metadata_names, is_header ? 0 : METADATA_COUNT, name);
 }
 
-static bool parse_bytes(const json_t *object, const char *name, struct arena *arena,
-                        struct wire_bytes *out, struct err_text *error)
+static bool is_given(const struct json_node *node)
 {
-    const json_t *text = get_field(object, name);
-    const json_t *hex = get_field(object, TEXT_FORMAT("%s_hex", name));
-    const char *data = json_string_value(hex != NULL ? hex : text);
-    size_t size = json_string_length(hex != NULL ? hex : text);
-    if (text == NULL && hex == NULL) {
-        *out = message_text_bytes(NULL);
-    } else if (data == NULL || (text != NULL && hex != NULL)) {
-        return ERR_FAIL(error, false, "expected a string in either \"%s\" or \"%s_hex\"", name,
-                        name);
-    } else if (hex == NULL) {
-        *out = (struct wire_bytes){arena_dup(arena, data, size + 1), (int32_t)size};
-    } else {
-        *out = bytes_parse_hex(arena, data);
-        if (out->size < 0 || strlen(data) != size) {
-            return ERR_FAIL(error, false, "\"%s_hex\" must consist of pairs of hexadecimal digits",
-                            name);
+    return node != NULL && node->type != JSON_NULL;
+}
+
+/* Returns NULL unless `node` is a string. */
+static const char *text_of(const struct json_node *node)
+{
+    return node != NULL && node->type == JSON_STRING ? (const char *)node->text.data : NULL;
+}
+
+static bool sort_members(const struct json_node *object, bool is_header, struct members *all,
+                         struct err_text *error)
+{
+    JSON_TREE_FOR_EACH(member, object) {
+        if (object->type != JSON_OBJECT) {
+            break;
         }
+        const struct json_node **slot = find_slot(all, member->name, is_header);
+        if (slot == NULL) {
+            return ERR_FAIL(error, false, "unknown field \"%.80s\"", member->name);
+        }
+        if (*slot != NULL) {
+            return ERR_FAIL(error, false, "the field \"%s\" occurs twice", member->name);
+        }
+        *slot = member;
     }
     return true;
 }
 
-static bool parse_field(const json_t *object, const char *name, struct arena *arena,
+static bool check_value(const struct members *all, struct err_text *error)
+{
+    return all->parts[MESSAGE_VALUE][TEXT] != NULL || is_given(all->parts[MESSAGE_VALUE][HEX]) ||
+           ERR_FAIL(error, false, "expected an object with the field \"value\", which may be null");
+}
+
+static bool parse_hex(const struct json_node *hex, struct arena *arena, struct wire_bytes *out,
+                      struct err_text *error)
+{
+    const char *digits = text_of(hex);
+    *out = digits != NULL ? bytes_parse_hex(arena, digits) : message_text_bytes(NULL);
+    return !is_given(hex) || (digits != NULL && out->size * 2 == hex->text.size) ||
+           ERR_FAIL(error, false, "\"%s\" must consist of pairs of hexadecimal digits", hex->name);
+}
+
+static bool parse_content(const struct members *all, enum message_part part, struct arena *arena,
+                          struct wire_bytes *out, struct err_text *error)
+{
+    const struct json_node *text = all->parts[part][TEXT];
+    const struct json_node *hex = all->parts[part][HEX];
+    if (is_given(text) ? text_of(text) == NULL || is_given(hex)
+                       : is_given(hex) && text_of(hex) == NULL) {
+        return ERR_FAIL(error, false, "expected a string in either \"%s\" or \"%s_hex\"",
+                        message_part_name(part), message_part_name(part));
+    }
+    if (!is_given(text)) {
+        return parse_hex(hex, arena, out, error);
+    }
+    *out = text->text;
+    return true;
+}
+
+/* Returns false unless `node` is absent, null, or an integer from 0 to `max`. */
+static bool parse_count(const struct json_node *node, int64_t max, int64_t *out)
+{
+    char digits[sizeof "9223372036854775807"] = "";
+    if (!is_given(node)) {
+        return true;
+    }
+    if (node->type != JSON_INTEGER || (size_t)node->text.size >= sizeof digits) {
+        return false;
+    }
+    memcpy(digits, node->text.data, (size_t)node->text.size);
+    return str_parse_unsigned(digits, max, out);
+}
+
+static bool parse_field(const struct members *all, enum message_part part, struct arena *arena,
                         struct message_field *field, const char **schema, struct err_text *error)
 {
-    const json_t *own_schema = get_field(object, TEXT_FORMAT("%s_schema", name));
-    const json_t *id = get_field(object, TEXT_FORMAT("%s_schema_id", name));
+    const struct json_node *const *own = all->parts[part];
+    const char *name = message_part_name(part);
     struct wire_bytes prefix;
     struct wire_bytes original;
-    if (own_schema != NULL && json_string_length(own_schema) == 0) {
+    int64_t id = 0;
+    if (is_given(own[SCHEMA]) && text_or(text_of(own[SCHEMA]), "")[0] == '\0') {
         return ERR_FAIL(error, false, "\"%s_schema\" must be a string, such as \"latest\", or null",
                         name);
     }
-    *schema = own_schema != NULL ? arena_strdup(arena, json_string_value(own_schema)) : *schema;
-    if (!parse_bytes(object, name, arena, &field->raw, error) ||
-        !parse_bytes(object, TEXT_FORMAT("%s_prefix", name), arena, &prefix, error) ||
-        !parse_bytes(object, TEXT_FORMAT("%s_original", name), arena, &original, error)) {
+    *schema = text_or(text_of(own[SCHEMA]), *schema);
+    if (!parse_content(all, part, arena, &field->raw, error) ||
+        !parse_hex(own[PREFIX_HEX], arena, &prefix, error) ||
+        !parse_hex(own[ORIGINAL_HEX], arena, &original, error)) {
         return false;
     }
-    field->is_approximate = json_is_true(get_field(object, TEXT_FORMAT("%s_approximate", name)));
-    bool is_decoded = prefix.size >= 0 || id != NULL ||
-                      get_field(object, TEXT_FORMAT("%s_decoded", name)) != NULL ||
-                      get_field(object, TEXT_FORMAT("%s_schema_guid", name)) != NULL;
+    field->is_approximate = own[APPROXIMATE] != NULL && own[APPROXIMATE]->type == JSON_TRUE;
+    bool is_decoded = prefix.size >= 0 || is_given(own[SCHEMA_ID]) || is_given(own[DECODED]) ||
+                      is_given(own[SCHEMA_GUID]);
     if (!is_decoded || *schema != NULL || field->raw.size < 0) {
         return true;
     }
@@ -88,75 +172,67 @@ static bool parse_field(const json_t *object, const char *name, struct arena *ar
                         "a decoded %s needs JSON text, and \"%s_prefix_hex\" or --%s-schema", name,
                         name, name);
     }
+    if (!parse_count(own[SCHEMA_ID], INT32_MAX, &id)) {
+        return ERR_FAIL(error, false, "\"%s_schema_id\" must be a non-negative integer or null",
+                        name);
+    }
     field->decoded = field->raw;
     bool has_original = field->is_approximate && original.size > prefix.size &&
                         memcmp(original.data, prefix.data, (size_t)prefix.size) == 0;
     field->raw = has_original ? original : prefix;
     field->prefix_size = prefix.size;
-    field->schema_id = (int32_t)json_integer_value(id);
-    const char *type = JSON_TEXT(object, TEXT_FORMAT("%s_type", name));
-    field->type = message_text_bytes(arena_strdup(arena, text_or(type, "")));
+    field->schema_id = (int32_t)id;
+    field->type = message_text_bytes(text_or(text_of(own[TYPE]), ""));
     return true;
 }
 
-static bool parse_headers(const json_t *headers, struct arena *arena, struct message *m,
+static bool parse_headers(const struct json_node *headers, struct arena *arena, struct message *m,
                           struct err_text *error)
 {
-    m->header_count = (int32_t)json_array_size(headers);
-    m->headers = arena_array(arena, json_array_size(headers) + 1, sizeof *m->headers);
-    for (int32_t i = 0; i < m->header_count; i++) {
-        json_t *header = json_array_get(headers, (size_t)i);
+    if (headers == NULL || headers->type != JSON_ARRAY) {
+        return !is_given(headers) || ERR_FAIL(error, false, "\"headers\" must be an array");
+    }
+    m->headers = arena_array(arena, (size_t)headers->count + 1, sizeof *m->headers);
+    JSON_TREE_FOR_EACH(object, headers) {
+        struct record_header *header = &m->headers[m->header_count++];
+        struct members all = {};
         struct wire_bytes name;
-        if (!check_fields(header, HEADER_FIELDS, error) ||
-            !parse_bytes(header, "key", arena, &name, error) ||
-            !parse_bytes(header, "value", arena, &m->headers[i].value, error)) {
-            err_wrap(error, "header %d", (int)i + 1);
+        if (!sort_members(object, true, &all, error) || !check_value(&all, error) ||
+            !parse_content(&all, MESSAGE_KEY, arena, &name, error) ||
+            !parse_content(&all, MESSAGE_VALUE, arena, &header->value, error)) {
+            err_wrap(error, "header %d", (int)m->header_count);
             return false;
         }
         if (name.size < 0) {
-            return ERR_FAIL(error, false, "header %d has no key", (int)i + 1);
+            return ERR_FAIL(error, false, "header %d has no key", (int)m->header_count);
         }
-        m->headers[i].key = (struct wire_str){(const char *)name.data, name.size};
+        header->key = (struct wire_str){(const char *)name.data, name.size};
     }
-    err_set(error, "\"headers\" must be an array");
-    return headers == NULL || json_is_array(headers);
+    return true;
 }
 
-static bool is_absent_or_count(const json_t *value, int64_t max)
+static bool parse_metadata(const struct members *all, struct message *m, struct err_text *error)
 {
-    return value == NULL || (json_is_integer(value) && json_integer_value(value) >= 0 &&
-                             json_integer_value(value) <= max);
-}
-
-static bool parse_record(json_t *object, struct arena *arena, struct message *m,
-                         const char *schemas[MESSAGE_PART_COUNT], struct err_text *error)
-{
-    const json_t *partition = get_field(object, "partition");
-    const json_t *timestamp = get_field(object, "timestamp_ms");
-    const json_t *transaction = get_field(object, "transaction");
-    const json_t *codec = get_field(object, "compression");
-    *m = (struct message){
-        .partition = partition == NULL ? ANY_PARTITION : (int32_t)json_integer_value(partition),
-        .timestamp_ms = timestamp != NULL ? json_integer_value(timestamp)
-                        : json_object_get(object, "timestamp_ms") != NULL ? -1
-                                                                          : clock_ms(),
-        .codec = BATCH_ZSTD};
-    while (m->codec != BATCH_NONE && !str_equal(json_string_value(codec), message_codec_name(m))) {
+    const struct json_node *const *given = all->metadata;
+    int64_t partition = ANY_PARTITION;
+    m->timestamp_ms = given[TIMESTAMP_MS] != NULL ? -1 : clock_ms();
+    if (!parse_count(given[PARTITION], INT32_MAX, &partition) ||
+        !parse_count(given[TIMESTAMP_MS], INT64_MAX, &m->timestamp_ms)) {
+        return ERR_FAIL(error, false,
+                        "\"partition\" and \"timestamp_ms\" must be non-negative integers or null");
+    }
+    m->partition = (int32_t)partition;
+    m->codec = is_given(given[COMPRESSION]) ? BATCH_ZSTD : BATCH_NONE;
+    while (m->codec != BATCH_NONE &&
+           !str_equal(text_of(given[COMPRESSION]), message_codec_name(m))) {
         m->codec--;
     }
-    if (!is_absent_or_count(partition, INT32_MAX) || !is_absent_or_count(timestamp, INT64_MAX)) {
-        err_set(error, "\"partition\" and \"timestamp_ms\" must be non-negative integers or null");
-    } else if (codec != NULL && m->codec == BATCH_NONE) {
-        err_set(error, "\"compression\" must be gzip, snappy, lz4, zstd or null");
-    } else if (transaction != NULL && !str_equal(json_string_value(transaction), "committed")) {
-        err_set(error, "the record's transaction was not committed; use topic consume --committed");
-    } else {
-        return check_fields(object, RECORD_FIELDS, error) &&
-               parse_field(object, "key", arena, &m->key, &schemas[MESSAGE_KEY], error) &&
-               parse_field(object, "value", arena, &m->value, &schemas[MESSAGE_VALUE], error) &&
-               parse_headers(get_field(object, "headers"), arena, m, error);
+    if (is_given(given[COMPRESSION]) && m->codec == BATCH_NONE) {
+        return ERR_FAIL(error, false, "\"compression\" must be gzip, snappy, lz4, zstd or null");
     }
-    return false;
+    return !is_given(given[TRANSACTION]) || str_equal(text_of(given[TRANSACTION]), "committed") ||
+           ERR_FAIL(error, false,
+                    "the record's transaction was not committed; use topic consume --committed");
 }
 
 enum err record_input_parse(struct wire_bytes text, struct arena *arena, struct message *out,
@@ -165,18 +241,25 @@ enum err record_input_parse(struct wire_bytes text, struct arena *arena, struct 
     if (!json_document_check_size(text.data, (size_t)text.size, error)) {
         return ERR_INVALID;
     }
-    json_error_t syntax;
-    json_t *object = json_loadb((const char *)text.data, (size_t)text.size,
-                                JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &syntax);
+    const struct json_node *object = json_tree_parse(text, arena, error);
+    struct members all = {};
     if (object == NULL) {
-        return ERR_FAIL(error, ERR_INVALID, "expected one JSON object for each record: %s",
-                        syntax.text);
+        err_wrap(error, "expected one JSON object for each record");
+        return ERR_INVALID;
     }
-    enum err e = !json_is_string(get_field(object, "marker"))
-                     ? (parse_record(object, arena, out, schemas, error) ? ERR_NONE : ERR_INVALID)
-                     : ERR_NOT_FOUND;
-    json_decref(object);
-    return e;
+    if (!sort_members(object, false, &all, error)) {
+        return ERR_INVALID;
+    }
+    if (text_of(all.metadata[MARKER]) != NULL) {
+        return ERR_NOT_FOUND;
+    }
+    *out = (struct message){};
+    bool is_valid =
+        parse_metadata(&all, out, error) && check_value(&all, error) &&
+        parse_field(&all, MESSAGE_KEY, arena, &out->key, &schemas[MESSAGE_KEY], error) &&
+        parse_field(&all, MESSAGE_VALUE, arena, &out->value, &schemas[MESSAGE_VALUE], error) &&
+        parse_headers(all.metadata[HEADERS], arena, out, error);
+    return is_valid ? ERR_NONE : ERR_INVALID;
 }
 
 const char *record_input_temporary_directory(void)

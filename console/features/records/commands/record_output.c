@@ -319,10 +319,9 @@ static void print_chosen_raw(struct record_output *out, const struct message *m)
 /* A part of malformed JSON becomes a string, and so does binary data, as in the input of jq. */
 static void add_json_cell(struct record_cell cell, struct bytes *out)
 {
-    json_auto_t *valid = cell.form != RECORD_CELL_JSON ? NULL : json_input_load(cell.data, NULL);
     if (cell.form == RECORD_CELL_ABSENT) {
         bytes_printf(out, "null");
-    } else if (valid != NULL) {
+    } else if (cell.form == RECORD_CELL_JSON && json_input_check(cell.data, NULL)) {
         FOR_EACH(c, cell.data.data, cell.data.size) { /* Line breaks can only be white space. */
             bytes_append(out, c, *c != '\n' && *c != '\r');
         }

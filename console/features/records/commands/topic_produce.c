@@ -13,6 +13,7 @@
 #include "console/features/records/commands/input_splitter.h"
 #include "console/features/records/commands/record_input.h"
 #include "console/features/records/commands/record_options.h"
+#include "console/features/records/commands/record_spool.h"
 #include "console/features/records/commands/write_guard.h"
 #include "console/features/records/formats/record_decoder.h"
 #include "console/features/records/scan/key_scan.h"
@@ -20,11 +21,9 @@
 #include "console/features/records/scan/topic_client.h"
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
-enum { MAX_ENCODED_BYTES = 16 << 20, MAX_QUEUED_BYTES = 24 << 20 };
+enum { MAX_QUEUED_BYTES = 24 << 20 };
 /* Fewer keys that fit no hash may all be test records, or date from before the topic grew. */
 enum { MIN_CONTRADICTING_KEYS = 20 };
-
-#define SPOOL_ERROR_FORMAT "cannot buffer the input in a temporary file: %s; set TMPDIR"
 
 struct produce {
     const struct options *options;
@@ -45,12 +44,13 @@ struct produce {
     bool shows_progress;
     struct err_text input_error;
 
-    /* JSON and input with a schema are read twice: to validate all, and to produce. */
     bool has_format;
     bool is_json;
     struct destination topic;
     struct arena parsed;
-    FILE *spool; /* While validating, the file that receives the input; otherwise NULL. */
+    /* JSON and input with a schema are checked completely before any of it is produced. This is
+     * NULL for other input, and after the check. */
+    struct record_spool *spool;
     int64_t line_number;
 };
 
@@ -169,7 +169,7 @@ static bool encode(struct produce *p, struct message *m, const char *schemas[MES
     return e == ERR_NONE;
 }
 
-static void accept_record(struct produce *p, const struct message *m, struct wire_bytes line)
+static void accept_record(struct produce *p, const struct message *m)
 {
     if (has_failed(p)) {
         return;
@@ -178,8 +178,7 @@ static void accept_record(struct produce *p, const struct message *m, struct wir
     if (p->options->dry_run) {
         p->completed++;
     } else if (p->spool != NULL) {
-        fwrite(line.data, 1, (size_t)line.size, p->spool);
-        fputs("\r\n", p->spool); /* The line may itself end in a CR. */
+        record_spool_add(p->spool, m, &p->input_error);
     } else {
         *MEM_PUSH(p->pending, p->pending_count, p->pending_capacity) = *m;
     }
@@ -221,7 +220,7 @@ static void add_record(struct produce *p, struct wire_bytes line)
         return;
     }
     choose_partitioner(p, &m);
-    accept_record(p, &m, line);
+    accept_record(p, &m);
     if (p->pending_count == MAX_PENDING && p->has_format) { /* Arguments are all checked first. */
         flush(p);
     }
@@ -273,22 +272,10 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
     if (e == ERR_NONE) {
         choose_partitioner(p, &m);
     }
-    if (e == ERR_INVALID ||
-        (e == ERR_NONE && p->spool != NULL && !destination_accepts(&p->topic, &m, &error))) {
+    if (e == ERR_INVALID || (e == ERR_NONE && !destination_accepts(&p->topic, &m, &error))) {
         err_set(&p->input_error, "line %" PRId64 ": %s", p->line_number, TEXT_SAFE(error.text));
     } else if (e == ERR_NONE) {
-        accept_record(p, &m, line);
-    }
-}
-
-static void open_spool(struct produce *p)
-{
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/barnabas-XXXXXX", record_input_temporary_directory());
-    int fd = mkstemp(path);
-    p->spool = fd < 0 ? NULL : fdopen(fd, "w");
-    if (p->spool == NULL || unlink(path) != 0) {
-        err_set(&p->input_error, SPOOL_ERROR_FORMAT, strerror(errno));
+        accept_record(p, &m);
     }
 }
 
@@ -333,7 +320,7 @@ static void choose_format(struct produce *p, struct bytes *input, bool is_whole)
                          clock_ms());
     }
     if (p->is_json || has_schema(p->given)) {
-        open_spool(p);
+        p->spool = record_spool_new(&p->input_error);
     }
     p->has_format = true;
 }
@@ -356,9 +343,8 @@ static void produce_items(struct produce *p, struct input_splitter *input, bool 
             item.data = arena_dup(&p->parsed, item.data, (size_t)item.size);
         }
         (p->is_json ? add_json_record : add_line)(p, item);
-        /* A schema's defaults can make a large record from a short line. */
-        if (p->parsed.used_bytes > MAX_ENCODED_BYTES) {
-            release_records(p);
+        if (p->spool != NULL) {
+            arena_free(&p->parsed);
         }
     }
     release_records(p);
@@ -421,20 +407,30 @@ static void produce_file(struct produce *p, int fd)
     bytes_free(buffer);
 }
 
+static void produce_spooled(struct produce *p, struct record_spool *spool)
+{
+    struct message m;
+    while (!has_failed(p) &&
+           record_spool_read(spool, &p->parsed, &m, &p->input_error) == ERR_NONE) {
+        accept_record(p, &m);
+        if (p->parsed.used_bytes >= READ_BYTES) {
+            release_records(p);
+            uv_run(&p->session.loop, UV_RUN_NOWAIT);
+            err_set(interrupted ? &p->input_error : NULL, "interrupted");
+        }
+    }
+}
+
 static void produce_input(struct produce *p)
 {
     produce_file(p, STDIN_FILENO);
-    FILE *spool = p->spool;
-    if (spool == NULL) {
-        return;
-    }
+    struct record_spool *spool = p->spool;
     p->spool = NULL;
-    p->line_number = 0;
-    if (fflush(spool) != 0 || ferror(spool) || lseek(fileno(spool), 0, SEEK_SET) != 0) {
-        err_set(&p->input_error, SPOOL_ERROR_FORMAT, strerror(errno));
+    if (spool != NULL && !has_failed(p) && !p->options->dry_run &&
+        record_spool_rewind(spool, &p->input_error)) {
+        produce_spooled(p, spool);
     }
-    produce_file(p, fileno(spool));
-    fclose(spool);
+    record_spool_free(spool);
 }
 
 static void produce_all(struct produce *p)

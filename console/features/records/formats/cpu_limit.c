@@ -13,8 +13,10 @@ static int64_t read_ms(clockid_t clock)
 
 bool cpu_limit_allows(struct cpu_limit *limit)
 {
-    /* Reading the processor time needs a system call, so it is done once per millisecond. */
+    /* Reading the processor time needs a system call, so it is done once per millisecond. Most
+     * records are finished before the first. */
     int64_t now_ms = read_ms(CLOCK_MONOTONIC);
+    limit->checked_ms = limit->checked_ms == 0 ? now_ms : limit->checked_ms;
     if (now_ms != limit->checked_ms && !limit->is_reached) {
         int64_t used_ms = read_ms(CLOCK_THREAD_CPUTIME_ID);
         limit->checked_ms = now_ms;

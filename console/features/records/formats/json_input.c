@@ -6,46 +6,76 @@
 
 #include "console/base/json_document.h"
 #include "console/features/records/formats/avro_logical.h"
-#include "console/features/records/formats/json_members.h"
+#include "console/features/records/formats/json_tree.h"
 
 #define DIGITS "0123456789"
 
-enum { MAX_DIGITS = 2500, FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES };
+enum { MAX_DIGITS = 2500 };
 
-json_t *json_input_load(struct wire_bytes json, struct err_text *error)
+static json_t *convert(const struct json_input *in, struct wire_bytes json,
+                       const struct json_node *node);
+
+static json_t *convert_container(const struct json_input *in, struct wire_bytes json,
+                                 const struct json_node *node)
 {
-    json_error_t syntax;
-    /* Jansson skips a zero byte after a number. */
-    if (json.size > 0 && memchr(json.data, '\0', (size_t)json.size) != NULL) {
-        return ERR_FAIL(error, NULL, "invalid JSON: it has a zero byte");
+    json_auto_t *container = node->type == JSON_OBJECT ? json_object() : json_array();
+    size_t count = 0;
+    JSON_TREE_FOR_EACH(child, node) {
+        json_t *value = convert(in, json, child);
+        if (value == NULL) {
+            return NULL;
+        }
+        if (node->type == JSON_ARRAY) {
+            json_array_append_new(container, value);
+            continue;
+        }
+        json_object_set_new_nocheck(container, child->name, value);
+        if (json_object_size(container) != ++count) {
+            return ERR_FAIL(in->error, NULL, "invalid JSON: duplicate key \"%.80s\"", child->name);
+        }
     }
-    if (json.size > 0 && !json_document_check_size(json.data, (size_t)json.size, error)) {
-        return NULL;
+    return json_incref(container);
+}
+
+static json_t *convert(const struct json_input *in, struct wire_bytes json,
+                       const struct json_node *node)
+{
+    switch (node->type) {
+    case JSON_OBJECT:
+    case JSON_ARRAY:
+        return convert_container(in, json, node);
+    case JSON_STRING:
+        return json_stringn_nocheck((const char *)node->text.data, (size_t)node->text.size);
+    case JSON_INTEGER:
+        return json_integer(node->text.data - json.data);
+    case JSON_NULL:
+        return json_null();
+    default:
+        return json_boolean(node->type == JSON_TRUE);
     }
-    json_t *value = json_loadb((const char *)json.data, (size_t)json.size,
-                               FLAGS | JSON_DECODE_INT_AS_REAL, &syntax);
-    return value != NULL ? value : ERR_FAIL(error, NULL, "invalid JSON: %s", syntax.text);
 }
 
 json_t *json_input_parse(struct json_input *in, struct wire_bytes json)
 {
-    json_t *valid = json_input_load(json, in->error);
-    if (valid == NULL) {
+    LOCAL_ARENA(scratch);
+    if (json.size > 0 && !json_document_check_size(json.data, (size_t)json.size, in->error)) {
         return NULL;
     }
-    json_decref(valid);
-    LOCAL_BYTES(rewritten);
-    in->text = arena_printf(in->arena, "%.*s", (int)json.size, (const char *)json.data);
-    for (int32_t at = 0, size; at < json.size; at += size) {
-        if (strchr("-" DIGITS, in->text[at]) != NULL) {
-            size = (int32_t)strspn(in->text + at, DIGITS "+-.eE");
-            bytes_printf(&rewritten, "%" PRId32, at);
-        } else {
-            size = json_members_step(json, at);
-            bytes_append(&rewritten, in->text + at, (size_t)size);
-        }
+    const struct json_node *root = json_tree_parse(json, &scratch, in->error);
+    if (root == NULL) {
+        err_wrap(in->error, "invalid JSON");
+        return NULL;
     }
-    return json_loadb((const char *)rewritten.data, rewritten.size, FLAGS, NULL);
+    in->text = memcpy(arena_alloc(in->arena, (size_t)json.size + 1), json.data, (size_t)json.size);
+    return convert(in, json, root);
+}
+
+bool json_input_check(struct wire_bytes json, struct err_text *error)
+{
+    LOCAL_ARENA(arena);
+    json_auto_t *value =
+        json_input_parse(&(struct json_input){.arena = &arena, .error = error}, json);
+    return value != NULL;
 }
 
 bool json_input_expect(const struct json_input *in, bool condition, const char *what)
@@ -96,9 +126,12 @@ bool json_input_integer(const struct json_input *in, const char *digits, int bit
     bool is_negative = digits[0] == '-';
     uint64_t max = UINT64_MAX >> (64 - bits + is_signed);
     max = !is_negative ? max : is_signed ? max + 1 : 0;
-    if (scale_digits(digits, &(int32_t){0}, text)) {
+    const char *plain = digits + is_negative;
+    size_t count = strspn(plain, DIGITS);
+    bool is_plain = count > 0 && plain[count] != '.' && tolower((uint8_t)plain[count]) != 'e';
+    if (is_plain || scale_digits(digits, &(int32_t){0}, text)) {
         errno = 0;
-        uint64_t magnitude = strtoull(text, NULL, 10);
+        uint64_t magnitude = strtoull(is_plain ? plain : text, NULL, 10);
         *out = (int64_t)(is_negative ? 0 - magnitude : magnitude);
         if (errno == 0 && magnitude <= max) {
             return true;

@@ -17,11 +17,11 @@ struct json_input {
     const char *text;
 };
 
-/* Parses one value without duplicate keys, with every number as a double. The caller owns the
- * result, which is NULL after an error. */
-json_t *json_input_load(struct wire_bytes json, struct err_text *error);
-/* Like json_input_load(), but keeps the numbers exact, and sets in->text. */
+/* Parses one value without duplicate keys, and sets in->text. The caller owns the result, which is
+ * NULL after an error. */
 json_t *json_input_parse(struct json_input *in, struct wire_bytes json);
+/* Returns true if json_input_parse() accepts `json`. */
+bool json_input_check(struct wire_bytes json, struct err_text *error);
 /* Returns `condition`. If it is false, the error is "expected " and `what`. */
 bool json_input_expect(const struct json_input *in, bool condition, const char *what);
 

@@ -154,8 +154,7 @@ static json_t *parse_documents(struct json_input *in, const struct schema_source
 {
     LOCAL_BYTES(all);
     FOR_EACH(file, source->files, source->file_count) {
-        json_auto_t *document = json_input_load(message_text_bytes(file->text), in->error);
-        if (document == NULL) {
+        if (!json_input_check(message_text_bytes(file->text), in->error)) {
             return NULL;
         }
         bytes_printf(&all, "%c%s", all.size == 0 ? '[' : ',', file->text);

@@ -5,6 +5,7 @@
 #include "common/base/utf8.h"
 #include "console/features/records/formats/format.h"
 #include "console/features/records/formats/json_members.h"
+#include "console/features/records/formats/real_digits.h"
 
 bool json_text_add_string(struct bytes *out, struct wire_bytes text)
 {
@@ -111,18 +112,12 @@ void json_text_add_data(struct bytes *out, struct wire_bytes data)
 
 void json_text_add_real(struct bytes *out, double value, bool single)
 {
-    char text[40];
+    char text[REAL_DIGITS_TEXT_BYTES];
     if (!isfinite(value)) {
         bytes_printf(out, "\"%s\"", isnan(value) ? "NaN" : value > 0 ? "Infinity" : "-Infinity");
         return;
     }
-    for (int digits = single ? 6 : 15; digits <= 17; digits++) {
-        snprintf(text, sizeof text, "%.*g", digits, value);
-        if ((single ? (double)strtof(text, NULL) : strtod(text, NULL)) == value) {
-            break;
-        }
-    }
-    bytes_printf(out, "%s", text);
+    bytes_append(out, text, real_digits_format(value, single, text));
 }
 
 /* Returns the size of the word for a non-finite number that starts at json.data[at], or 0. */

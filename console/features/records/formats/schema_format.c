@@ -6,6 +6,7 @@
 #include "console/features/records/formats/avro_json.h"
 #include "console/features/records/formats/avro_schema.h"
 #include "console/features/records/formats/json_text.h"
+#include "console/features/records/formats/json_tree.h"
 #include "console/features/records/formats/json_validator.h"
 #include "console/features/records/formats/protobuf_format.h"
 
@@ -55,20 +56,17 @@ static void free_avro(void *state)
 static enum err decode_json(UNUSED const void *state, const struct schema_data *data,
                             struct bytes *out, bool *is_approximate, struct err_text *error)
 {
-    json_error_t failure;
+    LOCAL_ARENA(scratch);
     if (data->payload.size > MAX_JSON_BYTES) {
         return ERR_FAIL(error, ERR_TOO_LARGE, "it is larger than %d MiB", MAX_JSON_BYTES >> 20);
     }
     out->size = 0;
     json_text_quote_non_finite(out, data->payload);
     *is_approximate = out->size != (size_t)data->payload.size;
-    json_t *value =
-        json_loadb((const char *)out->data, out->size,
-                   JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &failure);
-    if (value == NULL) {
-        return ERR_FAIL(error, ERR_CORRUPT, "it is not valid JSON at byte %d", failure.position);
+    if (json_tree_parse(bytes_view(out), &scratch, error) == NULL) {
+        err_wrap(error, "it is not valid JSON");
+        return ERR_CORRUPT;
     }
-    json_decref(value);
     return ERR_NONE;
 }
 
@@ -92,8 +90,7 @@ static bool encode_json(const void *state, const struct schema_data *data, struc
 {
     wire_put_raw(out, json.data, (size_t)json.size);
     if (data->skips_validation) {
-        json_auto_t *value = json_input_load(json, error);
-        return value != NULL;
+        return json_input_check(json, error);
     }
     struct err_text cause;
     enum err e = json_validator_check(state, json, &cause);

@@ -325,7 +325,7 @@ static void test_text_after_a_zero_is_not_ignored(UNUSED void **state)
 
 static void test_zero_byte_after_a_number(UNUSED void **state)
 {
-    assert_null(json_input_load((struct wire_bytes){(const uint8_t *)"[1\0]", 4}, NULL));
+    assert_false(json_input_check((struct wire_bytes){(const uint8_t *)"[1\0]", 4}, NULL));
 }
 
 static void test_reference_to_own_id(UNUSED void **state)
