@@ -2,13 +2,14 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "console/client/config/client_config.h"
-#include "console/features/records/formats/json_text.h"
+#include "console/features/records/formats/message_packing.h"
 #include "console/features/records/scan/jq_worker.h"
 
 enum { WAIT_MS = 10, READ_BYTES = 64 << 10 };
@@ -19,12 +20,14 @@ struct jq_filter {
     struct jq_limits limits;
     pid_t worker; /* 0 if there is none. */
     int socket_fd;
+    struct jq_outbox *outbox; /* NULL until the first worker starts. */
     bool has_answered; /* The worker has answered a request. */
-    struct bytes requests;
+    struct wire_out requests;
     size_t answered_bytes; /* The requests whose results have been returned. */
     size_t sent_bytes;
     struct bytes responses;
     size_t parsed_bytes;
+    size_t received_bytes; /* All that the worker has sent. */
 };
 
 struct jq_filter *jq_filter_new(const char *expression, const char *topic,
@@ -44,6 +47,14 @@ struct jq_filter *jq_filter_new(const char *expression, const char *topic,
 /* Returns false with errno set. */
 static bool start_worker(struct jq_filter *f)
 {
+    void *shared = f->outbox != NULL ? f->outbox
+                                     : mmap(NULL, sizeof *f->outbox, PROT_READ | PROT_WRITE,
+                                            MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED) {
+        return false;
+    }
+    f->outbox = shared;
+    f->outbox->position = f->outbox->size = 0;
     int fds[2];
     int error = uv_socketpair(SOCK_STREAM, 0, fds, UV_NONBLOCK_PIPE, 0);
     if (error != 0) {
@@ -57,7 +68,7 @@ static bool start_worker(struct jq_filter *f)
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t pid = fork();
     if (pid == 0) {
-        jq_worker_run(fds[1], f->expression, f->limits);
+        jq_worker_run(fds[1], f->outbox, f->expression, f->topic, f->limits);
     }
     int fork_errno = errno;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -71,7 +82,7 @@ static bool start_worker(struct jq_filter *f)
     f->socket_fd = fds[0];
     f->has_answered = false;
     f->sent_bytes = f->answered_bytes;
-    f->parsed_bytes = f->responses.size = 0;
+    f->received_bytes = f->parsed_bytes = f->responses.size = 0;
     return true;
 }
 
@@ -93,73 +104,39 @@ void jq_filter_free(struct jq_filter *f)
         if (f->worker != 0) {
             stop_worker(f);
         }
-        bytes_free(&f->requests);
+        if (f->outbox != NULL) {
+            munmap(f->outbox, sizeof *f->outbox);
+        }
+        wire_out_free(&f->requests);
         bytes_free(&f->responses);
         mem_free(f);
     }
 }
 
-static void add_metadata(struct bytes *out, const char *topic, const struct message *m)
-{
-    bytes_printf(out, "{\"topic\":");
-    json_text_add_data(out, message_text_bytes(topic));
-    bytes_printf(out, ",\"partition\":%d,\"offset\":%" PRId64 ",\"timestamp\":", (int)m->partition,
-                 m->offset);
-    if (m->timestamp_ms < 0) {
-        bytes_printf(out, "null");
-    } else {
-        bytes_printf(out, "%" PRId64, m->timestamp_ms);
-    }
-    bytes_printf(out, ",\"transaction\":");
-    json_text_add_data(out, message_text_bytes(message_status_name(m)));
-    for (enum message_part part = 0; part < MESSAGE_PART_COUNT; part++) {
-        struct wire_bytes type = part == MESSAGE_KEY ? m->key.type : m->value.type;
-        if (type.size > 0) {
-            bytes_printf(out, ",\"%s_type\":", message_part_name(part));
-            json_text_add_data(out, type);
-        }
-    }
-    bytes_printf(out, ",\"headers\":[");
-    for (int32_t i = 0; i < m->header_count; i++) {
-        bytes_printf(out, "%s[", i == 0 ? "" : ",");
-        json_text_add_data(out, message_header_name(&m->headers[i]));
-        bytes_printf(out, ",");
-        json_text_add_data(out, m->headers[i].value);
-        bytes_printf(out, "]");
-    }
-    bytes_printf(out, "]}");
-}
-
 /* `m` is NULL for a request that only compiles the expression. */
 void jq_filter_submit(struct jq_filter *f, const struct message *m)
 {
-    struct jq_request header = {.sizes = {-1, -1, -1}, .is_json = {true}};
-    struct bytes *out = &f->requests;
+    struct jq_request header;
+    struct bytes *out = &f->requests.bytes;
     size_t start = out->size;
     bytes_extend(out, sizeof header);
     if (m != NULL) {
-        add_metadata(out, f->topic, m);
-        header.sizes[JQ_PART_METADATA] = (int32_t)(out->size - start - sizeof header);
+        struct message shown = *m; /* The expression does not see the bytes of a decoded field. */
+        shown.key.raw.size = m->key.decoded.size > 0 ? 0 : m->key.raw.size;
+        shown.value.raw.size = m->value.decoded.size > 0 ? 0 : m->value.raw.size;
+        message_pack(&shown, &f->requests);
     }
-    for (int part = JQ_PART_KEY; m != NULL && part <= JQ_PART_VALUE; part++) {
-        const struct message_field *field = part == JQ_PART_KEY ? &m->key : &m->value;
-        struct wire_bytes content = message_field_content(field);
-        header.sizes[part] = content.size;
-        header.is_json[part] = field->decoded.size > 0;
-        if (content.size > 0) {
-            bytes_append(out, content.data, (size_t)content.size);
-        }
-    }
+    header.size = out->size - start - sizeof header;
     memcpy(out->data + start, &header, sizeof header);
 }
 
 static void drop_oldest_request(struct jq_filter *f)
 {
     struct jq_request header;
-    memcpy(&header, f->requests.data + f->answered_bytes, sizeof header);
-    f->answered_bytes += sizeof header + jq_worker_body_bytes(&header);
-    if (f->answered_bytes == f->requests.size) {
-        f->answered_bytes = f->sent_bytes = f->requests.size = 0;
+    memcpy(&header, f->requests.bytes.data + f->answered_bytes, sizeof header);
+    f->answered_bytes += sizeof header + header.size;
+    if (f->answered_bytes == f->requests.bytes.size) {
+        f->answered_bytes = f->sent_bytes = f->requests.bytes.size = 0;
     }
 }
 
@@ -190,12 +167,25 @@ static bool parse_response(struct jq_filter *f, struct jq_result *result)
 /* A failure is ignored here. The worker's last responses must be read before its end is noticed. */
 static void send_requests(struct jq_filter *f)
 {
-    ssize_t size = send(f->socket_fd, f->requests.data + f->sent_bytes,
-                        f->requests.size - f->sent_bytes, MSG_NOSIGNAL);
+    ssize_t size = send(f->socket_fd, f->requests.bytes.data + f->sent_bytes,
+                        f->requests.bytes.size - f->sent_bytes, MSG_NOSIGNAL);
     f->sent_bytes += size > 0 ? (size_t)size : 0;
 }
 
-/* Returns false if the worker has ended. */
+/* Appends the responses that an ended worker did not send. Returns false if there are none. */
+static bool empty_outbox(struct jq_filter *f)
+{
+    size_t size = MIN(f->outbox->size, JQ_OUTBOX_BYTES);
+    size_t sent = f->received_bytes - f->outbox->position;
+    if (sent >= size) {
+        return false;
+    }
+    bytes_append(&f->responses, f->outbox->data + sent, size - sent);
+    f->received_bytes += size - sent;
+    return true;
+}
+
+/* Returns false if the worker has ended, and all its responses have been received before. */
 static bool receive_responses(struct jq_filter *f)
 {
     struct bytes *in = &f->responses;
@@ -205,8 +195,9 @@ static bool receive_responses(struct jq_filter *f)
         f->parsed_bytes = 0;
     }
     ssize_t size = recv(f->socket_fd, bytes_extend(in, READ_BYTES), READ_BYTES, 0);
-    in->size -= READ_BYTES - (size > 0 ? (size_t)size : 0);
-    return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
+    in->size -= READ_BYTES - (size_t)MAX(size, 0);
+    f->received_bytes += (size_t)MAX(size, 0);
+    return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR)) || empty_outbox(f);
 }
 
 static void handle_exit(struct jq_filter *f, struct jq_result *result)
@@ -234,7 +225,7 @@ static void handle_exit(struct jq_filter *f, struct jq_result *result)
 
 void jq_filter_next(struct jq_filter *f, struct jq_result *result)
 {
-    ASSERT(f->answered_bytes < f->requests.size);
+    ASSERT(f->answered_bytes < f->requests.bytes.size);
     result->outcome = JQ_PENDING;
     result->is_inexact = false;
     if (f->worker == 0 && !start_worker(f)) {
@@ -242,8 +233,8 @@ void jq_filter_next(struct jq_filter *f, struct jq_result *result)
         err_set(&result->reason, "cannot start a process for the expression: %s", strerror(errno));
     }
     while (f->worker != 0 && !parse_response(f, result)) {
-        struct pollfd ready = {f->socket_fd,
-                               f->sent_bytes < f->requests.size ? POLLIN | POLLOUT : POLLIN, 0};
+        struct pollfd ready = {
+            f->socket_fd, f->sent_bytes < f->requests.bytes.size ? POLLIN | POLLOUT : POLLIN, 0};
         if (poll(&ready, 1, WAIT_MS) <= 0) {
             return;
         }

@@ -3,8 +3,8 @@
 #include <float.h>
 #include <math.h>
 
-#include "console/features/records/formats/json_text.h"
 #include "console/features/records/formats/json_members.h"
+#include "console/features/records/formats/real_digits.h"
 #include "console/base/text_format.h"
 
 /* The significant digits of a number, possibly with a point among them, and the power of ten of the
@@ -60,23 +60,36 @@ static int compare_numbers(const void *left, const void *right)
     return sign * ((a.at < a.end) - (b.at < b.end));
 }
 
-static struct jq_number number_of(struct wire_str digits, bool is_negative)
+static double magnitude_of(struct wire_str digits)
+{
+    char few[REAL_DIGITS_TEXT_BYTES] = "";
+    AUTO_FREE char *many =
+        (size_t)digits.size < sizeof few ? NULL : mem_zalloc((size_t)digits.size + 1);
+    return fmin(strtod(memcpy(many != NULL ? many : few, digits.data, (size_t)digits.size), NULL),
+                DBL_MAX);
+}
+
+static bool is_wide(struct wire_str digits)
 {
     static const double first_wide_integer = 9007199254740992.0;
-    LOCAL_BYTES(text);
-    bytes_printf(&text, "%.*s", (int)digits.size, digits.data);
-    double value = fmin(strtod((char *)text.data, NULL), DBL_MAX);
-    bool has_exponent = strpbrk((char *)text.data, "eE") != NULL;
-    struct jq_number number = {digits, is_negative, .substitute = is_negative ? -value : value};
-    number.is_wide = !has_exponent && value >= first_wide_integer;
-    if (!number.is_wide && (has_exponent || digits.size > DBL_DIG)) {
-        text.size = 0;
-        json_text_add_real(&text, value, false);
-        struct jq_number printed = {.digits = {(char *)text.data, (int32_t)text.size},
-                                    .is_negative = is_negative};
-        number.is_wide = compare_numbers(&number, &printed) != 0;
+    bool has_exponent = ARRAY_ANY(c, digits.data, digits.size, *c == 'e' || *c == 'E');
+    if (!has_exponent && digits.size <= DBL_DIG) {
+        return false;
     }
-    return number;
+    double value = magnitude_of(digits);
+    if (!has_exponent && value >= first_wide_integer) {
+        return true;
+    }
+    char text[REAL_DIGITS_TEXT_BYTES];
+    struct wire_str printed = {text, (int32_t)real_digits_format(value, false, text)};
+    return !wire_str_equal(digits, printed) &&
+           compare_numbers(&(struct jq_number){.digits = digits},
+                           &(struct jq_number){.digits = printed}) != 0;
+}
+
+static struct jq_number number_of(struct wire_str digits, bool is_negative)
+{
+    return (struct jq_number){digits, is_negative, .is_wide = is_wide(digits)};
 }
 
 static void add_number(struct jq_numbers *n, struct jq_number number)
@@ -197,6 +210,9 @@ const struct jq_number *jq_numbers_assign(struct jq_numbers *n)
     AUTO_FREE bool *is_fixed = mem_alloc(n->count);
     qsort(items, n->count, sizeof *items, compare_numbers);
     merge_equal_numbers(n, is_fixed);
+    FOR_EACH_MUTABLE(item, items, n->count) {
+        item->substitute = (item->is_negative ? -1 : 1) * magnitude_of(item->digits);
+    }
     for (size_t i = 1; i < n->count; i++) {
         if (!is_fixed[i]) {
             items[i].substitute =

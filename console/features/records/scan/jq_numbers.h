@@ -13,7 +13,7 @@ struct jq_number {
     bool is_negative;
     bool is_wide;
     bool is_literal; /* It is in the expression, so its double cannot be chosen. */
-    double substitute;
+    double substitute; /* Set by jq_numbers_assign(). */
 };
 
 /* A zeroed struct is empty. */

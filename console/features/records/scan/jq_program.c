@@ -22,23 +22,47 @@ static const char prelude[] =
     "def _fromjson: _checked(fromjson); def fromjson: _fromjson;"
     "def debug: .;\n";
 
+/* The names in the expression's input, in their order there. */
+enum name {
+    TOPIC,
+    PARTITION,
+    OFFSET,
+    TIMESTAMP,
+    TRANSACTION,
+    KEY_TYPE,
+    VALUE_TYPE,
+    HEADERS,
+    KEY,
+    VALUE,
+    DECODED,
+    NAME_COUNT
+};
+
+/* What a key or a value was taken for. */
+enum form { FORM_NULL, FORM_SCHEMA, FORM_JSON, FORM_TEXT, FORM_HEX, FORM_COUNT };
+
 struct jq_program {
     jq_state *jq;
     bool computes;
     size_t max_output_bytes;
+    /* These values are the same for all records. */
+    jv names[NAME_COUNT];
+    jv topic;
+    jv no_headers;
+    jv forms[FORM_COUNT][FORM_COUNT]; /* The member "decoded", by the forms of key and value. */
     struct jq_numbers literals;
     struct jq_numbers numbers; /* Those of the expression and the current record. */
     struct jq_result *result;
+    struct bytes position; /* The digits of the record's partition, offset and timestamp. */
     struct bytes output;
     struct bytes second_output;
 };
 
-/* The parts of a request. */
-struct record_parts {
-    struct wire_bytes texts[JQ_PART_COUNT];
-    bool is_json[JQ_PART_COUNT];
-    const char *formats[JQ_PART_COUNT]; /* The members of "decoded". NULL for null. */
-    jv values[JQ_PART_COUNT];
+struct parsed_record {
+    const struct message *message;
+    struct wire_bytes texts[MESSAGE_PART_COUNT];
+    enum form forms[MESSAGE_PART_COUNT];
+    jv values[MESSAGE_PART_COUNT];
 };
 
 /* Keeps the first line of the first message. Its position would refer to the prelude too. */
@@ -87,8 +111,43 @@ static bool names_environment(const char *expression)
     return false;
 }
 
-struct jq_program *jq_program_compile(const char *expression, size_t max_output_bytes,
-                                      struct err_text *error)
+static jv hex_value(struct wire_bytes data)
+{
+    LOCAL_BYTES(hex);
+    json_text_add_hex(&hex, data);
+    return jv_string_sized((char *)hex.data + 1, (int)hex.size - 2);
+}
+
+/* Returns what json_text_add_data() writes. */
+static jv data_value(struct wire_bytes data)
+{
+    return data.size < 0          ? jv_null()
+           : record_is_text(data) ? jv_string_sized((const char *)data.data, data.size)
+                                  : hex_value(data);
+}
+
+static void build_constants(struct jq_program *p, const char *topic)
+{
+    static const char *const names[NAME_COUNT] = {
+        "topic",      "partition", "offset", "timestamp", "transaction", "key_type",
+        "value_type", "headers",   "key",    "value",     "decoded"};
+    static const char *const forms[FORM_COUNT] = {NULL, "schema", "json", "text", "hex"};
+    for (int i = 0; i < NAME_COUNT; i++) {
+        p->names[i] = jv_string(names[i]);
+    }
+    p->topic = data_value(message_text_bytes(topic));
+    p->no_headers = jv_object();
+    for (int key = 0; key < FORM_COUNT; key++) {
+        for (int value = 0; value < FORM_COUNT; value++) {
+            p->forms[key][value] =
+                JV_OBJECT(jv_copy(p->names[KEY]), data_value(message_text_bytes(forms[key])),
+                          jv_copy(p->names[VALUE]), data_value(message_text_bytes(forms[value])));
+        }
+    }
+}
+
+struct jq_program *jq_program_compile(const char *expression, const char *topic,
+                                      size_t max_output_bytes, struct err_text *error)
 {
     LOCAL_BYTES(text);
     jq_state *jq = jq_init();
@@ -109,6 +168,7 @@ struct jq_program *jq_program_compile(const char *expression, size_t max_output_
         MEM_NEW(struct jq_program, .jq = jq, .max_output_bytes = max_output_bytes);
     p->computes = jq_numbers_add_expression(&p->literals, expression);
     jq_set_debug_cb(jq, on_debug, p);
+    build_constants(p, topic);
     return p;
 }
 
@@ -132,38 +192,41 @@ static bool exceeds_parser(jv parsed)
 }
 
 /* Raw text counts as JSON only if it is an object or an array, so that the key 007 stays intact. */
-static void parse_part(struct record_parts *r, int part)
+static enum form parse_part(const struct message_field *field, jv *out)
 {
-    struct wire_bytes text = r->texts[part];
-    if (text.size < 0 || r->is_json[part]) {
-        r->values[part] = text.size < 0 ? jv_null() : parse_json(text);
-        r->formats[part] = text.size < 0 ? NULL : "schema";
-        return;
+    struct wire_bytes text = message_field_content(field);
+    if (text.size < 0 || field->decoded.size > 0) {
+        *out = text.size < 0 ? jv_null() : parse_json(text);
+        return text.size < 0 ? FORM_NULL : FORM_SCHEMA;
     }
     if (!record_is_text(text)) {
-        LOCAL_BYTES(hex);
-        json_text_add_hex(&hex, text);
-        r->values[part] = jv_string_sized((char *)hex.data + 1, (int)hex.size - 2);
-        r->formats[part] = "hex";
-        return;
+        *out = hex_value(text);
+        return FORM_HEX;
     }
-    jv parsed = parse_json(text);
-    r->is_json[part] = jv_get_kind(parsed) == JV_KIND_OBJECT ||
-                       jv_get_kind(parsed) == JV_KIND_ARRAY || exceeds_parser(parsed);
-    r->formats[part] = r->is_json[part] ? "json" : "text";
-    r->values[part] =
-        r->is_json[part] ? jv_copy(parsed) : jv_string_sized((const char *)text.data, text.size);
-    jv_free(parsed);
+    if (ARRAY_ANY(c, text.data, text.size, *c == '{' || *c == '[')) {
+        *out = parse_json(text);
+        if (jv_get_kind(*out) == JV_KIND_OBJECT || jv_get_kind(*out) == JV_KIND_ARRAY ||
+            exceeds_parser(*out)) {
+            return FORM_JSON;
+        }
+        jv_free(*out);
+    }
+    *out = jv_string_sized((const char *)text.data, text.size);
+    return FORM_TEXT;
 }
 
-/* Consumes `pairs`. A name that occurs more than once gets the list of its values. */
-static jv group_headers(jv pairs)
+static bool is_json(enum form form)
 {
-    jv headers = jv_object();
-    for (int i = 0; i < jv_array_length(jv_copy(pairs)); i++) {
-        jv pair = jv_array_get(jv_copy(pairs), i);
-        jv name = jv_array_get(jv_copy(pair), 0);
-        jv value = jv_array_get(pair, 1);
+    return form == FORM_SCHEMA || form == FORM_JSON;
+}
+
+/* A name that occurs more than once gets the list of its values. */
+static jv group_headers(const struct jq_program *p, const struct message *m)
+{
+    jv headers = jv_copy(p->no_headers);
+    FOR_EACH(header, m->headers, m->header_count) {
+        jv name = data_value(message_header_name(header));
+        jv value = data_value(header->value);
         jv earlier = jv_object_get(jv_copy(headers), jv_copy(name));
         if (jv_is_valid(earlier)) {
             /* Without a second reference, the list grows in place. */
@@ -173,7 +236,6 @@ static jv group_headers(jv pairs)
         }
         headers = jv_object_set(headers, name, value);
     }
-    jv_free(pairs);
     return headers;
 }
 
@@ -199,30 +261,55 @@ static jv with_doubles(jv value)
     return value;
 }
 
-static jv part_value(const struct jq_program *p, const struct record_parts *r, int part,
-                     bool as_strings)
+static jv parse_with_substitutes(const struct jq_program *p, struct wire_bytes json,
+                                 bool as_strings)
 {
-    if (p->numbers.wide_count == 0 || !r->is_json[part]) {
-        return jv_copy(r->values[part]);
-    }
     LOCAL_BYTES(text);
-    jq_numbers_rewrite(&p->numbers, r->texts[part], as_strings, &text);
+    jq_numbers_rewrite(&p->numbers, json, as_strings, &text);
     return with_doubles(parse_json(bytes_view(&text)));
 }
 
-static jv build_input(const struct jq_program *p, const struct record_parts *r, bool as_strings)
+static jv integer_value(const struct jq_program *p, int64_t number, bool as_strings)
 {
-    jv input = part_value(p, r, JQ_PART_METADATA, as_strings);
-    jv headers = group_headers(jv_object_get(jv_copy(input), jv_string("headers")));
-    jv formats = jv_object();
-    input = jv_object_set(input, jv_string("headers"), headers);
-    for (int part = JQ_PART_KEY; part <= JQ_PART_VALUE; part++) {
-        jv name = jv_string(part == JQ_PART_KEY ? "key" : "value");
-        input = jv_object_set(input, jv_copy(name), part_value(p, r, part, as_strings));
-        formats = jv_object_set(formats, name,
-                                r->formats[part] == NULL ? jv_null() : jv_string(r->formats[part]));
+    if (p->numbers.wide_count == 0) {
+        return jv_number((double)number);
     }
-    return jv_object_set(input, jv_string("decoded"), formats);
+    LOCAL_BYTES(digits);
+    record_format_integer(number, 0, &digits);
+    return parse_with_substitutes(p, bytes_view(&digits), as_strings);
+}
+
+static jv part_value(const struct jq_program *p, const struct parsed_record *r,
+                     enum message_part part, bool as_strings)
+{
+    return p->numbers.wide_count > 0 && is_json(r->forms[part])
+               ? parse_with_substitutes(p, r->texts[part], as_strings)
+               : jv_copy(r->values[part]);
+}
+
+static jv build_input(const struct jq_program *p, const struct parsed_record *r, bool as_strings)
+{
+    const struct message *m = r->message;
+    jv members[NAME_COUNT] = {
+        [TOPIC] = jv_copy(p->topic),
+        [PARTITION] = integer_value(p, m->partition, as_strings),
+        [OFFSET] = integer_value(p, m->offset, as_strings),
+        [TIMESTAMP] =
+            m->timestamp_ms < 0 ? jv_null() : integer_value(p, m->timestamp_ms, as_strings),
+        [TRANSACTION] = data_value(message_text_bytes(message_status_name(m))),
+        [KEY_TYPE] = m->key.type.size > 0 ? data_value(m->key.type) : jv_invalid(),
+        [VALUE_TYPE] = m->value.type.size > 0 ? data_value(m->value.type) : jv_invalid(),
+        [HEADERS] = group_headers(p, m),
+        [KEY] = part_value(p, r, MESSAGE_KEY, as_strings),
+        [VALUE] = part_value(p, r, MESSAGE_VALUE, as_strings),
+        [DECODED] = jv_copy(p->forms[r->forms[MESSAGE_KEY]][r->forms[MESSAGE_VALUE]])};
+    jv input = jv_object();
+    for (int i = 0; i < NAME_COUNT; i++) {
+        if (jv_is_valid(members[i])) {
+            input = jv_object_set(input, jv_copy(p->names[i]), members[i]);
+        }
+    }
+    return input;
 }
 
 /* Consumes `value`, and appends it as JSON with the digits of wide numbers between `quote`s. */
@@ -301,7 +388,7 @@ static enum jq_outcome evaluate(struct jq_program *p, jv input, const char *quot
 
 /* Returns true if the expression gives the same result when wide numbers are strings. It has then
  * computed nothing from them. */
-static bool ignores_wide_numbers(struct jq_program *p, const struct record_parts *r)
+static bool ignores_wide_numbers(struct jq_program *p, const struct parsed_record *r)
 {
     struct bytes *first = &p->output;
     struct bytes *second = &p->second_output;
@@ -311,7 +398,7 @@ static bool ignores_wide_numbers(struct jq_program *p, const struct record_parts
 }
 
 /* Fills p->numbers. Returns a number whose rounding may change the result, or NULL. */
-static const struct jq_number *prepare_numbers(struct jq_program *p, const struct record_parts *r)
+static const struct jq_number *prepare_numbers(struct jq_program *p, const struct parsed_record *r)
 {
     struct jq_numbers *n = &p->numbers;
     n->count = 0;
@@ -319,8 +406,16 @@ static const struct jq_number *prepare_numbers(struct jq_program *p, const struc
     for (size_t i = 0; i < p->literals.count; i++) {
         *MEM_PUSH(n->items, n->count, n->capacity) = p->literals.items[i];
     }
-    for (int part = 0; part < JQ_PART_COUNT; part++) {
-        if (r->is_json[part]) {
+    const int64_t position[] = {r->message->partition, r->message->offset,
+                                MAX(r->message->timestamp_ms, 0)};
+    p->position.size = 0;
+    FOR_EACH(number, position, ARRAY_LENGTH(position)) {
+        record_format_integer(*number, 0, &p->position);
+        bytes_append_text(&p->position, " ");
+    }
+    jq_numbers_add_json(n, bytes_view(&p->position));
+    for (int part = 0; part < MESSAGE_PART_COUNT; part++) {
+        if (is_json(r->forms[part])) {
             jq_numbers_add_json(n, r->texts[part]);
         }
     }
@@ -333,24 +428,22 @@ static const struct jq_number *prepare_numbers(struct jq_program *p, const struc
     return ambiguous;
 }
 
-void jq_program_run(struct jq_program *p, const struct jq_request *request, const uint8_t *body,
-                    struct jq_result *result)
+void jq_program_run(struct jq_program *p, const struct message *m, struct jq_result *result)
 {
-    struct record_parts r;
+    struct parsed_record r = {.message = m};
     *result = (struct jq_result){.outcome = JQ_NO_MATCH};
     p->result = result;
-    for (int part = 0; part < JQ_PART_COUNT; part++) {
-        r.texts[part] = (struct wire_bytes){body, request->sizes[part]};
-        r.is_json[part] = request->is_json[part] != 0;
-        body += request->sizes[part] > 0 ? request->sizes[part] : 0;
-        parse_part(&r, part);
+    for (enum message_part part = 0; part < MESSAGE_PART_COUNT; part++) {
+        const struct message_field *field = part == MESSAGE_KEY ? &m->key : &m->value;
+        r.texts[part] = message_field_content(field);
+        r.forms[part] = parse_part(field, &r.values[part]);
         if (!jv_is_valid(r.values[part])) {
             describe_error(jv_copy(r.values[part]), &result->reason);
             char *quotation = strstr(result->reason.text, " (while parsing");
             if (quotation != NULL) {
                 *quotation = '\0';
             }
-            err_wrap(&result->reason, "cannot parse the %s", part == JQ_PART_KEY ? "key" : "value");
+            err_wrap(&result->reason, "cannot parse the %s", message_part_name(part));
             result->outcome = JQ_ERROR;
         }
     }
@@ -365,7 +458,7 @@ void jq_program_run(struct jq_program *p, const struct jq_request *request, cons
         result->is_inexact = result->is_inexact && result->outcome != JQ_ERROR;
         result->projection = bytes_view(&p->output);
     }
-    for (int part = 0; part < JQ_PART_COUNT; part++) {
+    for (int part = 0; part < MESSAGE_PART_COUNT; part++) {
         jv_free(r.values[part]);
     }
 }

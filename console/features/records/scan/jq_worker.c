@@ -7,12 +7,14 @@
 #include <unistd.h>
 
 #include "common/base/platform.h"
+#include "console/features/records/formats/message_packing.h"
 #include "console/features/records/scan/jq_filter.h"
 #include "console/features/records/scan/jq_program.h"
 
-enum { SOCKET_FD = 3, TICK_MS = 10, COMPILE_MS = 3000, COMPILE_MIB = 512 };
+enum { SOCKET_FD = 3, TICK_MS = 10, COMPILE_MS = 3000, COMPILE_MIB = 512, READ_BYTES = 256 << 10 };
 
 static volatile sig_atomic_t ticks_left;
+static volatile sig_atomic_t has_ticked; /* Since the last write. */
 static volatile long max_resident_kib;
 
 static long peak_resident_kib(void)
@@ -25,6 +27,7 @@ static long peak_resident_kib(void)
  * would count the address space that was inherited from the console. */
 static void on_tick(UNUSED int signal_number)
 {
+    has_ticked = true;
     if (peak_resident_kib() > max_resident_kib) {
         _exit(JQ_EXIT_MEMORY);
     }
@@ -85,63 +88,97 @@ static void set_limits(void)
     }
 }
 
-size_t jq_worker_body_bytes(const struct jq_request *request)
-{
-    return ARRAY_SUM(size_t, item, request->sizes, JQ_PART_COUNT, *item > 0 ? (size_t)*item : 0);
-}
-
 /* Ends the process if the console has gone. */
-static void receive(FILE *in, void *data, size_t size)
+static void flush(struct jq_outbox *outbox)
 {
-    if (in == NULL || fread(data, 1, size, in) != size) {
-        _exit(EXIT_SUCCESS);
-    }
-}
-
-/* Each response is written at once, so that the console knows which record ended the process. */
-static void respond(const struct jq_result *result, struct bytes *buffer)
-{
-    struct jq_response header = {(int32_t)result->outcome, result->is_inexact,
-                                 result->projection.size, (int32_t)strlen(result->reason.text)};
-    buffer->size = 0;
-    bytes_append(buffer, &header, sizeof header);
-    if (header.projection_size > 0) {
-        bytes_append(buffer, result->projection.data, (size_t)header.projection_size);
-    }
-    bytes_append(buffer, result->reason.text, (size_t)header.reason_size);
-    for (size_t at = 0; at < buffer->size;) {
-        ssize_t size = write(SOCKET_FD, buffer->data + at, buffer->size - at);
+    size_t total = outbox->size;
+    for (size_t at = 0; at < total;) {
+        ssize_t size = write(SOCKET_FD, outbox->data + at, total - at);
         if (size <= 0) {
             _exit(EXIT_SUCCESS);
         }
         at += (size_t)size;
     }
+    outbox->size = 0; /* In this order, a death between the two repeats no response. */
+    outbox->position += total;
+    has_ticked = false;
 }
 
-_Noreturn void jq_worker_run(int socket_fd, const char *expression, struct jq_limits limits)
+static void post(struct jq_outbox *outbox, const void *data, size_t size)
 {
-    struct bytes buffer = {0};
+    for (size_t at = 0, piece; at < size; at += piece) {
+        piece = MIN(size - at, JQ_OUTBOX_BYTES - outbox->size);
+        memcpy(outbox->data + outbox->size, (const uint8_t *)data + at, piece);
+        outbox->size += piece;
+        if (outbox->size == JQ_OUTBOX_BYTES) {
+            flush(outbox);
+        }
+    }
+}
+
+static void respond(struct jq_outbox *outbox, const struct jq_result *result)
+{
+    struct jq_response header = {(int32_t)result->outcome, result->is_inexact,
+                                 result->projection.size, (int32_t)strlen(result->reason.text)};
+    post(outbox, &header, sizeof header);
+    post(outbox, result->projection.data, (size_t)header.projection_size);
+    post(outbox, result->reason.text, (size_t)header.reason_size);
+    if (has_ticked) { /* The results of a slow expression appear as they are found. */
+        flush(outbox);
+    }
+}
+
+struct inbox {
+    struct bytes bytes;
+    size_t taken;
+};
+
+/* Returns the next `size` bytes of the requests, which are valid until the next call. Ends the
+ * process if the console has gone. */
+static const uint8_t *receive(struct inbox *inbox, size_t size, struct jq_outbox *outbox)
+{
+    struct bytes *in = &inbox->bytes;
+    while (in->size - inbox->taken < size) {
+        flush(outbox);
+        if (inbox->taken > 0) {
+            in->size -= inbox->taken;
+            memmove(in->data, in->data + inbox->taken, in->size);
+            inbox->taken = 0;
+        }
+        ssize_t added = read(SOCKET_FD, bytes_extend(in, READ_BYTES), READ_BYTES);
+        if (added <= 0) {
+            _exit(EXIT_SUCCESS);
+        }
+        in->size -= READ_BYTES - (size_t)added;
+    }
+    inbox->taken += size;
+    return in->data + inbox->taken - size;
+}
+
+_Noreturn void jq_worker_run(int socket_fd, struct jq_outbox *outbox, const char *expression,
+                             const char *topic, struct jq_limits limits)
+{
+    struct inbox inbox = {0};
     struct jq_result result = {0};
     isolate(socket_fd);
     set_limits();
-    FILE *in = fdopen(SOCKET_FD, "r");
     struct jq_program *program =
-        jq_program_compile(expression, (size_t)limits.output_mib << 20, &result.reason);
+        jq_program_compile(expression, topic, (size_t)limits.output_mib << 20, &result.reason);
     allow_more_memory(limits.memory_mib);
     for (;;) {
+        LOCAL_ARENA(arena);
         struct jq_request request;
-        receive(in, &request, sizeof request);
-        size_t size = jq_worker_body_bytes(&request);
-        allow_cpu_time(limits.cpu_ms, size);
-        buffer.size = 0;
-        receive(in, bytes_extend(&buffer, size + 1), size);
+        memcpy(&request, receive(&inbox, sizeof request, outbox), sizeof request);
+        allow_cpu_time(limits.cpu_ms, request.size);
+        const uint8_t *body = receive(&inbox, request.size, outbox);
         result.outcome = program == NULL ? JQ_ERROR : JQ_NO_MATCH;
-        if (program != NULL && request.sizes[JQ_PART_METADATA] >= 0) {
-            jq_program_run(program, &request, buffer.data, &result);
+        if (program != NULL && request.size > 0) {
+            struct message m = message_unpack(body, request.size, &arena);
+            jq_program_run(program, &m, &result);
         }
         if (result.outcome == JQ_ABORTED) {
             _exit(JQ_EXIT_OUTPUT);
         }
-        respond(&result, &buffer);
+        respond(outbox, &result);
     }
 }

@@ -14,13 +14,9 @@ struct jq_limits {
 /* The exit statuses of a worker that has exceeded a limit. */
 enum { JQ_EXIT_CPU = 10, JQ_EXIT_MEMORY, JQ_EXIT_OUTPUT };
 
-enum { JQ_PART_METADATA, JQ_PART_KEY, JQ_PART_VALUE, JQ_PART_COUNT };
-
-/* The bytes of the parts follow. The metadata is a JSON object, in which the headers are a list of
- * [name, value]. If its size is -1, the worker only compiles the expression. */
+/* The bytes of message_pack() follow. Without any, the worker only compiles the expression. */
 struct jq_request {
-    int32_t sizes[JQ_PART_COUNT];   /* -1 for null. */
-    int32_t is_json[JQ_PART_COUNT]; /* Zero for the raw bytes of a key or value. */
+    size_t size;
 };
 
 /* The projection and then the reason follow, without NULs. */
@@ -31,7 +27,17 @@ struct jq_response {
     int32_t reason_size;
 };
 
-/* Returns the size of the parts that follow the request. */
-size_t jq_worker_body_bytes(const struct jq_request *request);
+enum { JQ_OUTBOX_BYTES = 64 << 10 };
+
+/* The responses that the worker has not written to its socket yet, in memory that it shares with
+ * the console. The console must know which record ended a worker, so it takes the last responses
+ * from here. The worker thus needs no system call for each record. */
+struct jq_outbox {
+    _Atomic size_t position; /* Of data[0], in the sequence of all the bytes of the responses. */
+    _Atomic size_t size;
+    uint8_t data[JQ_OUTBOX_BYTES];
+};
+
 /* Call this right after fork(), with all signals blocked. It closes all other descriptors. */
-_Noreturn void jq_worker_run(int socket_fd, const char *expression, struct jq_limits limits);
+_Noreturn void jq_worker_run(int socket_fd, struct jq_outbox *outbox, const char *expression,
+                             const char *topic, struct jq_limits limits);

@@ -167,6 +167,29 @@ static void test_a_limit_fails_only_its_record(void **state)
                  "the expression exceeded its 1 MiB of output; raise jq.output.mib in console.ini");
 }
 
+/* The worker ends while it holds the results of earlier records, some of which it has sent. */
+static void test_results_outlive_their_worker(UNUSED void **state)
+{
+    enum { COUNT = 3000, FAILING_EVERY = 1100 };
+    struct settings *settings = client_config_new();
+    assert_int_equal(settings_set(settings, "jq.output.mib", "1", SETTING_FROM_FILE, "test", NULL),
+                     ERR_NONE);
+    struct jq_filter *f = jq_filter_new(
+        "if .offset % 1100 == 1099 then \"x\" * 1100000 else [.offset, .value] end", "", settings);
+    const char *value = "a value that makes a thousand results exceed the worker's outbox";
+    for (int i = 0; i < COUNT; i++) {
+        jq_filter_submit(f, &(struct message){.offset = i, .value.raw = message_text_bytes(value)});
+    }
+    for (int i = 0; i < COUNT; i++) {
+        assert_next(f, i % FAILING_EVERY != FAILING_EVERY - 1
+                           ? TEXT_FORMAT("[%d,\"%s\"]", i, value)
+                           : "the expression exceeded its 1 MiB of output; raise jq.output.mib "
+                             "in console.ini");
+    }
+    jq_filter_free(f);
+    client_config_free(settings);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +199,7 @@ TEST_MAIN()
         cmocka_unit_test(test_rounding_is_reported),
         cmocka_unit_test(test_the_environment_is_out_of_reach),
         SLOW_TEST(cmocka_unit_test(test_a_limit_fails_only_its_record)),
+        cmocka_unit_test(test_results_outlive_their_worker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
