@@ -1,12 +1,12 @@
 /* Implements `topic copy`.
  *
- * Happy path: a first scan fixes the range of every partition, and a second checks that the
- * destination accepts and keeps the first records. The command then reads a chunk of committed
- * records, checks and produces it, and saves a state file, until the ranges are empty.
+ * Happy path: the scanner fixes the range of every partition. The command then reads a chunk of
+ * committed records, checks and produces it, and saves a state file, until the ranges are empty. If
+ * more follows the first chunk, a second scanner checks the next records before the first write.
  *
  * Failure modes: the scanner and the idempotent producer retry after a leader change. After any
  * other failure or a signal, the state file lists the records that were not acknowledged. After
- * SIGKILL it may also list those of the last chunk. */
+ * SIGKILL it may also list up to MAX_UNSAVED_BYTES that were. */
 
 #include <unistd.h>
 
@@ -30,8 +30,8 @@
 #include "console/features/records/scan/record_producer.h"
 #include "console/features/records/scan/topic_client.h"
 
-enum { CHECKED_BYTES = 64 << 20 };
-enum { CHUNK_BYTES = 8 << 20, CHUNK_MS = 500, RATE_CHUNKS_PER_SECOND = 10 };
+enum { CHECKED_BYTES = 64 << 20, MAX_UNSAVED_BYTES = 8 << 20 };
+enum { CHUNK_BYTES = 32 << 20, CHUNK_MS = 500, RATE_CHUNKS_PER_SECOND = 10 };
 enum {
     LOG_PROGRESS_MS = 10000,
     SECOND_SIGNAL_MS = 1000,
@@ -49,8 +49,10 @@ struct chunk {
     bool is_full;
 };
 
-/* The scan that precedes the first write. */
+/* The scan of what follows the first chunk. */
 struct precheck {
+    struct scanner *scanner;
+    struct scan_report report;
     struct destination destination; /* A copy, so that no record is counted twice. */
     int64_t selected;
     bool *has_record; /* For each range. */
@@ -232,20 +234,12 @@ static void wait_for_rate(struct copy *c)
     token_bucket_take(&c->throttle, (double)c->chunk.cost);
 }
 
-/* Produces the chunk unless the copy has failed, and saves what remains. */
-static void write_chunk(struct copy *c)
+/* Saves what remains. `outgoing` is the chunk, as the producer has left it. */
+static void save_state(struct copy *c, const struct message *outgoing, size_t unsaved_count)
 {
     struct copy_state *k = &c->state;
     struct err_text error;
     size_t count = c->chunk.count;
-    AUTO_FREE struct message *outgoing = mem_alloc((count + 1) * sizeof *outgoing);
-    for (size_t i = 0; i < count; i++) {
-        outgoing[i] = outgoing_record(c, *c->chunk.records[i]);
-    }
-    wait_for_rate(c);
-    if (count > 0 && !has_failed(c)) {
-        send_records(c, outgoing, count);
-    }
     for (int i = 0; i < c->report.partitions; i++) {
         k->ranges[i] = scanner_unread_range(c->scanner, i);
     }
@@ -258,8 +252,33 @@ static void write_chunk(struct copy *c)
         }
     }
     if (!copy_state_save(k, &c->source, &error)) {
-        err_set(&c->error, "%s; continuing may repeat %zu records", error.text, count);
+        err_set(&c->error, "%s; continuing may repeat %zu records", error.text, unsaved_count);
     }
+}
+
+/* Produces the chunk unless the copy has failed. */
+static void write_chunk(struct copy *c)
+{
+    size_t count = c->chunk.count;
+    AUTO_FREE struct message *outgoing = mem_alloc((count + 1) * sizeof *outgoing);
+    for (size_t i = 0; i < count; i++) {
+        outgoing[i] = outgoing_record(c, *c->chunk.records[i]);
+    }
+    wait_for_rate(c);
+    size_t end = 0;
+    do {
+        size_t start = end;
+        for (int64_t bytes = 0; end < count; end++) {
+            bytes += message_payload_bytes(&outgoing[end]);
+            if (bytes > MAX_UNSAVED_BYTES && end > start) {
+                break;
+            }
+        }
+        if (end > start && !has_failed(c)) {
+            send_records(c, outgoing + start, end - start);
+        }
+        save_state(c, outgoing, end - start);
+    } while (end < count && !has_failed(c));
 }
 
 static void show_progress(struct copy *c)
@@ -276,14 +295,13 @@ static void show_progress(struct copy *c)
             c->report.problem_count > 0 ? ", retrying" : "", is_terminal ? '\r' : '\n');
 }
 
-static const struct scanner_events copy_events = {on_record, on_progress};
-
-static bool start_scan(struct copy *c, const struct scanner_events *events)
+static bool start_scan(struct copy *c)
 {
+    static const struct scanner_events events = {on_record, on_progress};
     scanner_free(c->scanner);
     c->report = (struct scan_report){0};
     c->scanner = scanner_new(&c->session.loop, &c->options->target, &c->source,
-                             c->options->timeout_ms, events, c, &c->error);
+                             c->options->timeout_ms, &events, c, &c->error);
     return c->scanner != NULL;
 }
 
@@ -306,13 +324,17 @@ static void on_checked_record(void *ctx, const struct message *m)
  * of a partition normally come first, so the first selected one stands for the rest. */
 static bool has_checked_enough(const struct copy *c)
 {
-    if (c->report.counts.bytes < CHECKED_BYTES) {
-        return has_checked_limit(c);
+    const struct scan_report *report = &c->precheck.report;
+    if (report->finished || has_failed(c) || has_checked_limit(c)) {
+        return true;
     }
-    for (int i = 0; i < c->report.partitions && destination_limits_age(&c->destination); i++) {
-        struct offset_range unread = scanner_unread_range(c->scanner, i);
+    if (report->counts.bytes < CHECKED_BYTES) {
+        return false;
+    }
+    for (int i = 0; i < report->partitions && destination_limits_age(&c->destination); i++) {
+        struct offset_range unread = scanner_unread_range(c->precheck.scanner, i);
         if (!c->precheck.has_record[i] && unread.next < unread.end) {
-            return has_checked_limit(c);
+            return false;
         }
     }
     return true;
@@ -321,44 +343,69 @@ static bool has_checked_enough(const struct copy *c)
 static void on_check_progress(void *ctx, const struct scan_report *report)
 {
     struct copy *c = ctx;
-    c->report = *report;
-    if (report->finished || has_failed(c) || has_checked_enough(c)) {
+    c->precheck.report = *report;
+    if (has_checked_enough(c)) {
         session_stop(&c->session);
     }
 }
 
 /* Refuses the copy before its first write, rather than at the chunk that has a bad record. What
  * this scan cannot read is left for the copy to report. */
-static bool check_first_records(struct copy *c)
+static bool check_further_records(struct copy *c)
 {
     static const struct scanner_events events = {on_checked_record, on_check_progress};
-    AUTO_FREE bool *has_record = mem_array((size_t)c->state.range_count, sizeof *has_record);
-    c->precheck = (struct precheck){c->destination, .has_record = has_record};
-    c->source.is_continued = true; /* Only the copy itself waits for an open transaction. */
-    start_scan(c, &events);
-    while (!has_failed(c) && !c->report.finished && !has_checked_enough(c)) {
-        read_chunk(c);
+    if (has_failed(c) || c->report.finished || has_reached_limit(c)) {
+        return !has_failed(c);
     }
-    c->source.is_continued = false;
-    c->precheck.has_record = NULL;
+    AUTO_FREE bool *has_record = mem_array((size_t)c->state.range_count, sizeof *has_record);
+    AUTO_FREE struct offset_range *unread = mem_array((size_t)c->state.range_count, sizeof *unread);
+    for (int i = 0; i < c->state.range_count; i++) {
+        unread[i] =
+            c->report.partitions > 0 ? scanner_unread_range(c->scanner, i) : c->state.ranges[i];
+    }
+    for (size_t i = 0; i < c->chunk.count; i++) {
+        has_record[position_of(c, c->chunk.records[i]).index] = true;
+    }
+    struct query further = c->source;
+    further.ranges = unread;
+    further.is_continued = true; /* Only the copy itself waits for an open transaction. */
+    c->precheck =
+        (struct precheck){.scanner = scanner_new(&c->session.loop, &c->options->target, &further,
+                                                 c->options->timeout_ms, &events, c, &c->error),
+                          .destination = c->destination,
+                          .selected = c->selected,
+                          .has_record = has_record};
+    while (!has_checked_enough(c)) {
+        session_run(&c->session);
+    }
+    scanner_free(c->precheck.scanner);
+    c->precheck = (struct precheck){0};
     return !has_failed(c);
 }
 
+static void free_chunk(struct chunk *chunk)
+{
+    for (size_t i = 0; i < chunk->count; i++) {
+        mem_free(chunk->records[i]);
+    }
+    mem_free(chunk->records);
+    *chunk = (struct chunk){0};
+}
+
+/* The first chunk has been read. */
 static void copy_records(struct copy *c)
 {
     c->next_progress_ms = uv_now(&c->session.loop) + LOG_PROGRESS_MS;
-    start_scan(c, &copy_events);
-    while (!has_failed(c) && !c->report.finished && !has_reached_limit(c)) {
-        read_chunk(c);
+    for (;;) {
         if (!c->options->dry_run) {
             write_chunk(c);
         }
-        for (size_t i = 0; i < c->chunk.count; i++) {
-            mem_free(c->chunk.records[i]);
-        }
-        mem_free(c->chunk.records);
-        c->chunk = (struct chunk){0};
+        free_chunk(&c->chunk);
         show_progress(c);
+        if (has_failed(c) || c->report.finished || has_reached_limit(c)) {
+            break;
+        }
+        read_chunk(c);
     }
     if (isatty(STDERR_FILENO)) {
         fprintf(stderr, "%70s\r", "");
@@ -399,9 +446,7 @@ static bool resolve_ranges(struct copy *c)
 {
     struct copy_state *k = &c->state;
     const char *resume = c->given->resume;
-    c->source.only_resolves_ranges = true;
-    if ((resume != NULL && !copy_state_load(k, resume, &c->source, &c->error)) ||
-        !start_scan(c, &copy_events)) {
+    if (resume != NULL && (!copy_state_load(k, resume, &c->source, &c->error) || !start_scan(c))) {
         return false;
     }
     /* A resumed copy needs only the topic's id. */
@@ -478,7 +523,21 @@ static bool choose_partitioner(struct copy *c)
     return !has_failed(c);
 }
 
-/* Makes the checks that need both topics, and creates the state file. */
+static void read_first_chunk(struct copy *c)
+{
+    c->source.only_resolves_ranges = false;
+    c->source.ranges = c->state.ranges;
+    c->source.range_count = c->state.range_count;
+    if (c->given->resume == NULL) {
+        scanner_read_ranges(c->scanner);
+        c->report.finished = false;
+    } else if (!start_scan(c)) {
+        return;
+    }
+    read_chunk(c);
+}
+
+/* Makes the checks that need both topics, reads the first chunk, and creates the state file. */
 static bool begin_copy(struct copy *c)
 {
     const struct options *o = c->options;
@@ -489,10 +548,8 @@ static bool begin_copy(struct copy *c)
         return ERR_FAIL(&c->error, false, "--keep-partitions requires %d partitions, but %s has %d",
                         c->state.range_count, to->topic, (int)to->partition_count);
     }
-    c->source.only_resolves_ranges = false;
-    c->source.ranges = c->state.ranges;
-    c->source.range_count = c->state.range_count;
     if (o->dry_run) {
+        read_first_chunk(c);
         return true;
     }
     if (strcmp(from->cluster_id, to->cluster_id) == 0 &&
@@ -505,7 +562,8 @@ static bool begin_copy(struct copy *c)
     }
     text_format(record_producer_settings(c->producer)->source, "%s of cluster %s", from->topic,
                 from->cluster_id);
-    if (!check_first_records(c) || !copy_state_save(&c->state, &c->source, &c->error)) {
+    read_first_chunk(c);
+    if (!check_further_records(c) || !copy_state_save(&c->state, &c->source, &c->error)) {
         return false;
     }
     PRINT_ERROR("copying; the state file for --continue is %s", c->state.path);
@@ -595,8 +653,10 @@ static int run_copy(struct copy *c)
     if (signal(SIGHUP, SIG_IGN) != SIG_IGN) { /* Under nohup, the copy continues. */
         session_catch_signal(&c->session, SIGHUP);
     }
-    bool has_begun =
-        open_destination(c) && resolve_ranges(c) && choose_partitioner(c) && begin_copy(c);
+    /* A new copy asks the source for its ranges while it asks the destination. */
+    c->source.only_resolves_ranges = true;
+    bool has_begun = (c->given->resume != NULL || start_scan(c)) && open_destination(c) &&
+                     resolve_ranges(c) && choose_partitioner(c) && begin_copy(c);
     if (has_begun) {
         copy_records(c);
     }
@@ -679,6 +739,7 @@ int topic_copy_run(const struct options *o)
     } else {
         session_open(&c.session, &(struct session_events){.signal = on_signal}, &c);
         status = run_copy(&c);
+        free_chunk(&c.chunk);
         scanner_free(c.scanner);
         schema_match_free(c.schemas);
         record_producer_free(c.producer);

@@ -34,6 +34,9 @@ struct scanner *scanner_new(struct uv_loop_s *loop, const struct target *target,
                             const struct scanner_events *events, void *ctx, struct err_text *error);
 /* Cancels the scan. The loop must run afterwards to close the handles. Accepts NULL. */
 void scanner_free(struct scanner *s);
+/* Makes a scan that has finished with only_resolves_ranges read those ranges, on the connections
+ * that it has. The caller must have cleared that member of the query. */
+void scanner_read_ranges(struct scanner *s);
 /* A paused scanner delivers no records and sends no requests. */
 void scanner_set_paused(struct scanner *s, bool paused);
 /* Describes what has not been read of the selected partition number `index`, counted from 0, and

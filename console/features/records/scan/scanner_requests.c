@@ -211,6 +211,17 @@ static void start_fetching(const struct query *q, struct scan_partition *p)
     p->phase = (p->next >= p->end && !q->follow) || q->only_resolves_ranges ? SCAN_ENDED : p->phase;
 }
 
+void scanner_read_ranges(struct scanner *s)
+{
+    ASSERT(!s->query->only_resolves_ranges);
+    FOR_EACH_MUTABLE(p, s->partitions, s->partition_count) {
+        ASSERT(p->has_range && p->phase == SCAN_ENDED);
+        p->ready_at_ms = 0;
+        start_fetching(s->query, p);
+    }
+    scanner_wake(s);
+}
+
 static void set_range(const struct query *q, struct scan_partition *p, int64_t first)
 {
     /* An offset beyond the end is a mistake only if it was meant for this partition. */
