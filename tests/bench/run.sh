@@ -25,6 +25,9 @@ elif [ "${1:-}" = cloud ] || [ "${1:-}" = secured ] || [ "${1:-}" = capacity ]; 
     [ "$package" != capacity ] || targets='barnabasd barnabas'
     shift
     programs='bench_load bench_delay_proxy bench_device_model network_fault_injector' packages=libfuse3-dev
+elif [ "${1:-}" = features ]; then
+    package=$1 targets='barnabasd barnabas' baselines='' output=build/bench/$1 programs=bench_delay_proxy packages=jq
+    shift
 elif [ "${1:-}" = default_clients ]; then
     package=$1 baselines='' output=build/bench/$1 programs=bench_delay_proxy
     shift

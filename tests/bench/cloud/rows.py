@@ -8,6 +8,8 @@
   acknowledgement waits for in sequence.
 - cloud-disk (1 node): 16 kB batches go to 300 partitions, at 10, then 30, then 50 MB/s. The device has a latency of 1
   ms, and admits 3,000 requests/s and 125 MB/s.
+- cloud-bandwidth (1 node): 16 kB batches go at full speed to 16, and to 300, partitions on the same device. The figure is
+  the acknowledged bytes as a share of its bandwidth. For Kafka, the time includes the write-back of those bytes.
 - write-cpu (3 nodes): 300 producers send one 100 B record per request to 96 partitions. Then 300 groups commit four
   offsets per request.
 - fetch-cpu (1 node): 200 consumers each follow four of 32 partitions, which receive 2,000 records/s.
@@ -101,6 +103,32 @@ def cloud_disk(system, runs):
         yield dict(p50=heavy.p50_ms, writes=heavy.writes_per_s, throughput=heavy.mb_per_s, p99=light.p99_ms)
 
 
+def cloud_bandwidth(system, runs):
+    mb_per_s = 125
+    erases_at_once = 'log.segment.delete.delay.ms=0' if system.software.is_kafka else 'deleted.topic.retention.ms=0'
+    bed = Testbed(system, 1, erases_at_once, modelled_disks=True)
+    disk = bed.disks[0]
+
+    def measure_share(partitions):
+        topic = bed.create_topic(partitions)
+        load = bed.producers(topic, 16, records=16, record_bytes=1000, max_in_flight=5, max_batches=16, max_bytes=1_000_000_000)
+        bed.run(1, bed.producers(topic, 1, max_batches=partitions, max_bytes=60_000))
+        bed.wait_for_idle_disks()
+        bed.set_disk_limits(latency_ms=1, requests_per_s=3000, mb_per_s=mb_per_s)
+        bed.run(2, load)
+        disk.write_back()
+        began_s = time.monotonic()
+        result = bed.run(7, load)
+        disk.write_back()
+        share = result.bytes / (time.monotonic() - began_s) / (mb_per_s * 1e6)
+        bed.set_disk_limits()
+        bed.delete_topic(topic)
+        return share
+
+    for _ in range(runs):
+        yield dict(few=measure_share(16), many=measure_share(300))
+
+
 def cpu_per_request(bed, name, runs, *loads):
     """Returns each run's microseconds per successful request of the first load. They are the medians of three rounds."""
     bed.warm_up_jvm(*loads)
@@ -168,6 +196,9 @@ ROWS = {
         writes=Figure('3,000 IOPS, 50 MB/s: device writes', 'per second', 0.6),
         throughput=Figure('3,000 IOPS, 50 MB/s: achieved rate', 'MB/s', more_is_better=True),
         p99=Figure('3,000 IOPS, 10 MB/s: latency', 'p99 ms', 0.25))),
+    'cloud-bandwidth': Row(cloud_bandwidth, has_modelled_disks=True, figures=dict(
+        few=Figure('125 MB/s, 16 partitions: records', 'of the bandwidth', more_is_better=True),
+        many=Figure('125 MB/s, 300 partitions: records', 'of the bandwidth', more_is_better=True))),
     'write-cpu': Row(write_cpu, cpu_figures('produce', 'Produce') | cpu_figures('commit', 'Offset commit')),
     'fetch-cpu': Row(fetch_cpu, cpu_figures('fetch', 'Fetch')),
     'cold-reads': Row(cold_reads, has_modelled_disks=True, figures=dict(

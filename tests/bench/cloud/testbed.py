@@ -140,6 +140,10 @@ class Testbed:
         wait_for('the leaders of ' + topic.name, lambda: set(self.end_offsets(topic).values()) == {0}, seconds=180)
         return topic
 
+    def delete_topic(self, topic):
+        response = self.admin.call('DeleteTopics', 3, TopicNames=[topic.name], TimeoutMs=30000)
+        assert response['Responses'][0]['ErrorCode'] == 0, response
+
     def end_offsets(self, topic):
         """Returns {partition: offset}, with -1 where the leader is not ready."""
         offsets = {}
