@@ -407,16 +407,17 @@ static void produce_file(struct produce *p, int fd)
     bytes_free(buffer);
 }
 
+/* A Ctrl+C that also ends the writer of a pipe can look like the end of the input. */
 static void produce_spooled(struct produce *p, struct record_spool *spool)
 {
     struct message m;
     while (!has_failed(p) &&
            record_spool_read(spool, &p->parsed, &m, &p->input_error) == ERR_NONE) {
+        err_set(interrupted ? &p->input_error : NULL, "standard input: interrupted");
         accept_record(p, &m);
         if (p->parsed.used_bytes >= READ_BYTES) {
             release_records(p);
             uv_run(&p->session.loop, UV_RUN_NOWAIT);
-            err_set(interrupted ? &p->input_error : NULL, "interrupted");
         }
     }
 }
