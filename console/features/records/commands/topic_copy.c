@@ -645,6 +645,14 @@ static void print_json(const struct copy *c, const struct produce_result *r, boo
     json_text_print(object, stdout);
 }
 
+/* A new copy asks the source for its ranges while it asks the destination. */
+static bool prepare_copy(struct copy *c)
+{
+    c->source.only_resolves_ranges = true;
+    return (c->given->resume != NULL || start_scan(c)) && open_destination(c) &&
+           resolve_ranges(c) && choose_partitioner(c) && begin_copy(c);
+}
+
 static int run_copy(struct copy *c)
 {
     const struct options *o = c->options;
@@ -653,10 +661,7 @@ static int run_copy(struct copy *c)
     if (signal(SIGHUP, SIG_IGN) != SIG_IGN) { /* Under nohup, the copy continues. */
         session_catch_signal(&c->session, SIGHUP);
     }
-    /* A new copy asks the source for its ranges while it asks the destination. */
-    c->source.only_resolves_ranges = true;
-    bool has_begun = (c->given->resume != NULL || start_scan(c)) && open_destination(c) &&
-                     resolve_ranges(c) && choose_partitioner(c) && begin_copy(c);
+    bool has_begun = prepare_copy(c);
     if (has_begun) {
         copy_records(c);
     }

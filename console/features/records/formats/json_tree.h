@@ -2,7 +2,7 @@
  *
  * Files and responses are parsed with Jansson. For records it has two drawbacks: it rounds decimals
  * and refuses unsigned 64-bit integers, and it needs several times as long as the rest of the work
- * on a record. This parser accepts the same syntax, and leaves each number as it was written.
+ * on a record. This parser leaves each number as it was written, so it has no largest one.
  *
  * Source: RFC 8259. */
 #pragma once

@@ -125,14 +125,16 @@ class Copy(RecordsTest):
         self.destination(5)
         self.write_keys(self.to)
         self.write_keys(self.to, 'fnv1a')
+        self.produce('v')
         self.produce('--key', 'older than the sample', 'v')
         self.servers.kcat('-P', '-t', self.topic, data=b'v\n' * 100)
-        self.copy('--from', '1')
-        result = json.loads(self.copy('--format', 'json', status=1))
+        self.copy('--from', '2')
+        self.assertIsNone(json.loads(self.copy('--format', 'json', status=1))['state_file'])
+        result = json.loads(self.copy('--format', 'json', '--rate', '10', status=1))  # The first chunk has one record.
         self.assertIn('a record has a key', result['error'])
         self.copy('--continue', result['state_file'], status=1)
         self.copy('--continue', result['state_file'], '--partitioner', 'fnv1a-masked')
-        self.assertEqual(len(self.read(self.to)), 401)
+        self.assertEqual(len(self.read(self.to)), 402)
 
     def test_invalid_json_produces_nothing(self):
         self.create()
