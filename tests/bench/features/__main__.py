@@ -46,7 +46,7 @@ def main():
     commit = subprocess.getoutput('git describe --always --dirty')
     table = f'Commit {commit}\n\n{markdown(lines)}'
     options.output.mkdir(parents=True, exist_ok=True)
-    (options.output / 'results.md').write_text(table)
+    (options.output / 'results.txt').write_text(table)
     print(table)
 
 
