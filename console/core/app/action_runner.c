@@ -103,6 +103,10 @@ static void on_response(void *ctx, const struct action_response *response)
         bool ended = p->action->state == ACTION_OUTCOME;
         session_set_deadline(&p->session, ended ? ACTION_WATCH_MS + p->action->spec.extra_timeout_ms
                                                 : poll_timeout_ms(p));
+        /* Between batches of partitions, the usual pace gives a problem the time to show. */
+        if (!action_has_more(p->action) || p->action->batch.phase == ACTION_PHASE_RESOURCE) {
+            poll_hurry(p->session.poll);
+        }
         poll_now(p->session.poll);
     } else if (p->action->state != ACTION_IN_FLIGHT) {
         finish(p);
@@ -190,6 +194,7 @@ static void start(struct runner *p)
         fflush(p->run->plan_to);
         p->run->plan_printed = true;
     }
+    poll_hurry(p->session.poll);
     poll_now(p->session.poll);
 }
 
@@ -271,7 +276,9 @@ static void plan(struct runner *p, const struct model *m)
     bool was_surveying = p->action->plan.survey != NULL;
     if (p->spec == NULL) {
         action_on_snapshot(p->action, m);
-    } else if (!open_action(p, m)) {
+    } else if (open_action(p, m)) {
+        poll_hurry(p->session.poll); /* The plan may need more data. */
+    } else {
         finish(p);
         return;
     }

@@ -176,9 +176,10 @@ static uint64_t rate_limit_gap_ms(const struct poll *p)
 /* Returns the time between the starts of the last poll and the next, or -1 if the usual applies. */
 static int64_t hurried_gap_ms(const struct poll *p)
 {
-    static const int64_t gaps_ms[] = {-1, 0, 50, 150};
-    return p->is_hurried && p->failed_rounds == 0 && p->round < ARRAY_LENGTH(gaps_ms)
-               ? gaps_ms[p->round]
+    static const int64_t gaps_ms[] = {0, 50, 150};
+    size_t step = p->round - p->hurried_round;
+    return p->hurried_round > 0 && p->failed_rounds == 0 && step < ARRAY_LENGTH(gaps_ms)
+               ? gaps_ms[step]
                : -1;
 }
 
@@ -896,7 +897,8 @@ void poll_now(struct poll *p)
 
 void poll_hurry(struct poll *p)
 {
-    p->is_hurried = true;
+    p->hurried_round = p->round;
+    schedule(p);
 }
 
 void poll_on_demand(struct poll *p)

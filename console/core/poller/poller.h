@@ -176,8 +176,9 @@ void poll_set_paused(struct poll *p, bool paused);
 /* Starts a poll as soon as possible, even while paused. That poll publishes the metadata as soon as
  * it arrives. */
 void poll_now(struct poll *p);
-/* Lets the second poll follow the first at once, and the next two follow soon, whatever the
- * interval and the rate limit. It is for a command that will end as soon as it has seen enough. */
+/* Lets the next poll follow the current or last one at once, and two more follow soon, whatever the
+ * interval and the rate limit. It is for a command that will go on as soon as it has seen enough.
+ */
 void poll_hurry(struct poll *p);
 /* Makes the first poll ask for the brokers' recent samples (model/backfill.h). Call it before that
  * poll. */

@@ -530,6 +530,23 @@ static void test_minimum_gap_between_rounds(void **state)
     end(&r);
 }
 
+/* A command that waits for its change gets three polls soon, and then the usual pace. */
+static void test_hurried_rounds(UNUSED void **state)
+{
+    static const int64_t gaps_ms[] = {0, 50, 150, POLL_MIN_GAP_MS};
+    struct run r;
+    begin(&r, 1u << MODEL_CLUSTER, 2);
+    for (int repetition = 0; repetition < 2; repetition++) {
+        poll_hurry(r.poll);
+        FOR_EACH(gap_ms, gaps_ms, ARRAY_LENGTH(gaps_ms)) {
+            int64_t began_ms = simulated_ms;
+            run_next_poll(&r);
+            assert_int_equal(simulated_ms - began_ms, *gap_ms);
+        }
+    }
+    end(&r);
+}
+
 /* The first poll discovers that the endpoint is a controller (KIP-919); the second skips
  * Metadata. */
 static void test_bootstrap_from_controllers(void **state)
@@ -928,6 +945,7 @@ TEST_MAIN()
         cmocka_unit_test_setup_teardown(test_unreachable_cluster, setup, teardown),
         cmocka_unit_test_setup_teardown(test_outage_marks_snapshot_stale, setup, teardown),
         cmocka_unit_test_setup_teardown(test_minimum_gap_between_rounds, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_hurried_rounds, setup, teardown),
         cmocka_unit_test_setup_teardown(test_bootstrap_from_controllers, setup, teardown),
         cmocka_unit_test(test_config_scope_is_deduplicated),
         cmocka_unit_test(test_rotation_wraps_and_skips),

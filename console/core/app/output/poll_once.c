@@ -19,6 +19,7 @@ struct once {
     uint64_t began_ms;
     bool announced; /* The user has been told about the wait. */
     bool polls_at_once;
+    bool has_hurried;
     bool has_repeated; /* A poll was repeated because a group changed during it. */
     struct session session;
     bool rejected;       /* True if authentication failed, so retrying is pointless. */
@@ -85,7 +86,8 @@ static void continue_or_stop(struct once *o)
                     (long long)(left_ms / 1000));
     }
     /* Kafka's APIs give a rate only from polls that are apart. */
-    if (model_has_recent_samples(o->session.model)) {
+    if (!o->has_hurried && model_has_recent_samples(o->session.model)) {
+        o->has_hurried = true;
         poll_hurry(o->session.poll);
     }
     session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS + allowance_ms(o));
