@@ -15,4 +15,4 @@ file(GLOB sources CONFIGURE_DEPENDS *.c)
 module(wire
   SOURCES ${sources} ${generated}/messages.c
   USES base
-  LINKS PkgConfig::ZLIB ${SNAPPY_LIBRARY} PkgConfig::LZ4 PkgConfig::ZSTD)
+  LINKS PkgConfig::ISAL PkgConfig::ZLIB ${SNAPPY_LIBRARY} PkgConfig::LZ4 PkgConfig::ZSTD)

@@ -2,6 +2,7 @@
  * time. With valid parameters the libraries fail only when memory runs out, which is fatal. */
 #include "common/wire/compress.h"
 
+#include <isa-l/igzip_lib.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
 #include <zlib.h>
@@ -12,15 +13,54 @@
 
 enum { BLOCK_BYTES = 32 << 10, GZIP_WINDOW_BITS = 15 + 16, KAFKA_LZ4_DEFAULT_LEVEL = 9 };
 
+struct fast_gzip {
+    struct isal_zstream stream;
+    uint8_t tables[ISAL_DEF_LVL2_MEDIUM];
+};
+
 struct compressor {
     enum batch_codec codec;
     struct bytes *out;
     struct bytes block; /* input that is not compressed yet */
     z_stream gzip;
+    struct fast_gzip *fast_gzip; /* If set, it replaces `gzip`. */
     LZ4F_cctx *lz4;
     LZ4F_preferences_t lz4_preferences;
     ZSTD_CCtx *zstd;
 };
+
+static void gzip_begin(struct compressor *c, int level)
+{
+    if (level != COMPRESSION_FAST_GZIP_LEVEL) {
+        level = level == COMPRESSION_DEFAULT_LEVEL ? Z_DEFAULT_COMPRESSION : level;
+        int code =
+            deflateInit2(&c->gzip, level, Z_DEFLATED, GZIP_WINDOW_BITS, 8, Z_DEFAULT_STRATEGY);
+        ASSERT(code == Z_OK);
+        return;
+    }
+    c->fast_gzip = mem_alloc(sizeof *c->fast_gzip);
+    struct isal_zstream *stream = &c->fast_gzip->stream;
+    isal_deflate_init(stream);
+    stream->gzip_flag = IGZIP_GZIP;
+    stream->level = 2;
+    stream->level_buf = c->fast_gzip->tables;
+    stream->level_buf_size = sizeof c->fast_gzip->tables;
+}
+
+static void fast_gzip_block(struct compressor *c, bool last)
+{
+    struct isal_zstream *stream = &c->fast_gzip->stream;
+    stream->next_in = c->block.data;
+    stream->avail_in = (uint32_t)c->block.size;
+    stream->end_of_stream = last;
+    do {
+        stream->next_out = bytes_extend(c->out, BLOCK_BYTES);
+        stream->avail_out = BLOCK_BYTES;
+        int code = isal_deflate(stream);
+        ASSERT(code == COMP_OK);
+        c->out->size -= stream->avail_out;
+    } while (stream->avail_in > 0 || (last && stream->internal_state.state != ZSTATE_END));
+}
 
 static void gzip_block(struct compressor *c, bool last)
 {
@@ -116,7 +156,7 @@ static void compress_block(struct compressor *c, bool last)
     case BATCH_NONE:
         break;
     case BATCH_GZIP:
-        gzip_block(c, last);
+        (c->fast_gzip != NULL ? fast_gzip_block : gzip_block)(c, last);
         break;
     case BATCH_SNAPPY:
         snappy_block(c);
@@ -137,10 +177,7 @@ struct compressor *compressor_new(enum batch_codec codec, int level, size_t size
     ASSERT(codec <= BATCH_ZSTD);
     struct compressor *c = MEM_NEW(struct compressor, .codec = codec, .out = out);
     if (codec == BATCH_GZIP) {
-        level = level == COMPRESSION_DEFAULT_LEVEL ? Z_DEFAULT_COMPRESSION : level;
-        int code =
-            deflateInit2(&c->gzip, level, Z_DEFLATED, GZIP_WINDOW_BITS, 8, Z_DEFAULT_STRATEGY);
-        ASSERT(code == Z_OK);
+        gzip_begin(c, level);
     } else if (codec == BATCH_SNAPPY) {
         bytes_append(out, XERIAL_HEADER, XERIAL_HEADER_BYTES);
     } else if (codec == BATCH_LZ4) {
@@ -171,9 +208,10 @@ void compressor_write(struct compressor *c, const void *data, size_t size)
 void compressor_finish(struct compressor *c)
 {
     compress_block(c, true);
-    if (c->codec == BATCH_GZIP) {
+    if (c->codec == BATCH_GZIP && c->fast_gzip == NULL) {
         deflateEnd(&c->gzip);
     }
+    mem_free(c->fast_gzip);
     LZ4F_freeCompressionContext(c->lz4);
     ZSTD_freeCCtx(c->zstd);
     bytes_free(&c->block);

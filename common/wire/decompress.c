@@ -1,5 +1,6 @@
 #include "common/wire/decompress.h"
 
+#include <isa-l/crc.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
 #include <zlib.h>
@@ -24,6 +25,7 @@ struct decompressor {
     bool ended;
     bool xerial_framed;
     z_stream gzip;
+    uint32_t gzip_crc; /* of the current member's output */
     LZ4F_dctx *lz4;
     ZSTD_DCtx *zstd;
     _Atomic(ZSTD_DCtx *) *zstd_spare; /* NULL, or ZSTD_SPARES places for the context after use. */
@@ -115,9 +117,25 @@ static enum err plain_step(struct decompressor *d, struct bytes *out)
     return ERR_NONE;
 }
 
-/* Java consumers use zlib, so a faster library could accept data that they cannot read. */
+/* Compares the CRC and the size that end a member with its output (RFC 1952, 2.3.1). */
+static bool gzip_trailer_matches(const struct decompressor *d)
+{
+    uint32_t trailer[2];
+    memcpy(trailer, d->in.at - sizeof trailer, sizeof trailer);
+    return le32toh(trailer[0]) == d->gzip_crc && le32toh(trailer[1]) == (uint32_t)d->gzip.total_out;
+}
+
+/* Java consumers use zlib, so a faster library could accept data that they cannot read. ISA-L
+ * computes only the CRC. zlib still has to check a header that has a CRC of its own. */
 static enum err gzip_step(struct decompressor *d, struct bytes *out)
 {
+    enum { FLAGS_AT = 3, HAS_HEADER_CRC = 2 };
+    if (d->gzip.total_in == 0) {
+        d->gzip_crc = 0;
+        inflateValidate(&d->gzip, wire_in_left(&d->in) <= FLAGS_AT ||
+                                      (d->in.at[FLAGS_AT] & HAS_HEADER_CRC) != 0);
+    }
+    size_t start = out->size;
     d->gzip.next_in = (Bytef *)(uintptr_t)d->in.at;
     d->gzip.avail_in = (uInt)wire_in_left(&d->in);
     d->gzip.next_out = bytes_extend(out, CHUNK_BYTES);
@@ -125,7 +143,8 @@ static enum err gzip_step(struct decompressor *d, struct bytes *out)
     int code = inflate(&d->gzip, Z_NO_FLUSH);
     out->size -= d->gzip.avail_out;
     d->in.at = d->gzip.next_in;
-    if (code == Z_STREAM_END) {
+    d->gzip_crc = crc32_gzip_refl(d->gzip_crc, out->data + start, out->size - start);
+    if (code == Z_STREAM_END && gzip_trailer_matches(d)) {
         d->ended = d->gzip.avail_in == 0;
         code = inflateReset(&d->gzip); /* another gzip member may follow */
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <zlib.h>
 #include <zstd.h>
 
 #include "common/base/mem.h"
@@ -413,6 +414,64 @@ static void test_spare_zstd_contexts_stay_within_their_limit(void **state)
     bytes_free(&plain);
 }
 
+static enum err inflate_bytes(const struct bytes *compressed, const struct bytes *expected)
+{
+    LOCAL_BYTES(back);
+    enum err e =
+        batch_decompress(BATCH_GZIP, compressed->data, compressed->size, SIZE_MAX, &back, NULL);
+    if (e == ERR_NONE) {
+        assert_int_equal(back.size, expected->size);
+        assert_true(back.size == 0 || memcmp(back.data, expected->data, back.size) == 0);
+    }
+    return e;
+}
+
+static void test_zlib_reads_the_fast_gzip(UNUSED void **state)
+{
+    static const size_t sizes[] = {0, 1, 300, 32767, 32768, 32769, 65536, 300000};
+    for (size_t i = 0; i < 2 * ARRAY_LENGTH(sizes); i++) {
+        struct bytes plain = make_plain(sizes[i / 2], i % 2 == 0 ? 4 : 256);
+        LOCAL_BYTES(compressed);
+        struct compressor *c =
+            compressor_new(BATCH_GZIP, COMPRESSION_FAST_GZIP_LEVEL, plain.size, &compressed);
+        compressor_write(c, plain.data, plain.size);
+        compressor_finish(c);
+        assert_int_equal(inflate_bytes(&compressed, &plain), ERR_NONE);
+        assert_true(compressed.size < (i % 2 == 0 ? plain.size / 5 : plain.size * 101 / 100) + 200);
+        bytes_free(&plain);
+    }
+}
+
+/* The second of two members has a CRC of its header, which Java checks. */
+static void test_every_gzip_checksum_is_checked(UNUSED void **state)
+{
+    enum { HEADER_BYTES = 10, TRAILER_BYTES = 8, FLAGS_AT = 3, HAS_HEADER_CRC = 2 };
+    struct bytes plain = make_plain(1000, 16);
+    struct bytes member = compress_bytes(BATCH_GZIP, &plain);
+    LOCAL_BYTES(both);
+    LOCAL_BYTES(twice);
+    bytes_append(&both, member.data, member.size);
+    member.data[FLAGS_AT] |= HAS_HEADER_CRC;
+    uLong header_crc = crc32(0, member.data, HEADER_BYTES);
+    bytes_append(&both, member.data, HEADER_BYTES);
+    bytes_append(&both, (uint8_t[]){(uint8_t)header_crc, (uint8_t)(header_crc >> 8)}, 2);
+    bytes_append(&both, member.data + HEADER_BYTES, member.size - HEADER_BYTES);
+    bytes_append(&twice, plain.data, plain.size);
+    bytes_append(&twice, plain.data, plain.size);
+    assert_int_equal(inflate_bytes(&both, &twice), ERR_NONE);
+    for (size_t i = 0; i < TRAILER_BYTES; i++) {
+        size_t places[] = {member.size - 1 - i, member.size + HEADER_BYTES + i % 2,
+                           both.size - 1 - i};
+        FOR_EACH(at, places, ARRAY_LENGTH(places)) {
+            both.data[*at] ^= 1;
+            assert_int_equal(inflate_bytes(&both, &twice), ERR_CORRUPT);
+            both.data[*at] ^= 1;
+        }
+    }
+    bytes_free(&member);
+    bytes_free(&plain);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -430,6 +489,8 @@ TEST_MAIN()
         cmocka_unit_test(test_unknown_codecs),
         cmocka_unit_test(test_zstd_result_does_not_depend_on_earlier_batches),
         cmocka_unit_test(test_spare_zstd_contexts_stay_within_their_limit),
+        cmocka_unit_test(test_zlib_reads_the_fast_gzip),
+        cmocka_unit_test(test_every_gzip_checksum_is_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
