@@ -6,13 +6,13 @@
 #include "common/wire/record_iterator.h"
 
 /* One read usually fills a borrowed buffer, so a job that misses the page cache repeats little. */
-enum { CHUNK_BYTES = 64 << 10, BORROWED_READ_BYTES = 1 << 20 };
+enum { FIRST_CHUNK_BYTES = 5 << 10, CHUNK_BYTES = 64 << 10, BORROWED_READ_BYTES = 1 << 20 };
 
 void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_file *file,
                         int64_t at, int64_t size)
 {
     ASSERT(at >= 0);
-    *s = (struct batch_scanner){.fs = fs, .file = file, .at = at, .size = size};
+    *s = (struct batch_scanner){.fs = fs, .file = file, .start = at, .at = at, .size = size};
 }
 
 void batch_scanner_free(struct batch_scanner *s)
@@ -72,7 +72,9 @@ static enum err fill(struct batch_scanner *s, size_t want, struct err_text *text
         }
         batch_scanner_free(s);
     }
-    size_t size = want > CHUNK_BYTES ? want : CHUNK_BYTES;
+    /* A lookup needs only an index interval or two batches, so the chunks grow with the scan. */
+    int64_t ahead = MIN(MAX(s->at - s->start, FIRST_CHUNK_BYTES), CHUNK_BYTES);
+    size_t size = MAX(want + BATCH_HEADER_BYTES, (size_t)ahead);
     if ((int64_t)size > s->size - s->at) {
         size = (size_t)(s->size - s->at);
     }

@@ -8,6 +8,7 @@
 struct batch_scanner {
     struct env_fs *fs;
     struct env_file *file;
+    int64_t start;         /* file position at which the scan began */
     int64_t at;            /* file position of the next batch */
     int64_t size;          /* file size in bytes */
     bool exact_timestamps; /* if a header has no maximum timestamp, compute it from the records */
