@@ -280,6 +280,31 @@ bool regex_matches(const struct regex *regex, const char *text, size_t size)
     return status >= 0;
 }
 
+void regex_find_prefix(const char *pattern, size_t size, char out[REGEX_PREFIX_BYTES])
+{
+    AUTO_FREE char *text = str_from_bytes(pattern, size);
+    const char *at = text + strspn(text, "^(");
+    size_t count = 0;
+    for (; count < REGEX_PREFIX_BYTES - 1; at++) {
+        bool is_escaped = at[0] == '\\' && (at[1] == '.' || at[1] == '-');
+        at += is_escaped;
+        if (!is_escaped && !isalnum((unsigned char)*at) && *at != '-' && *at != '_') {
+            break;
+        }
+        out[count++] = *at;
+    }
+    /* The last character counts only if no repetition can apply to it. */
+    count -= count > 0 && *at != '\0' && strchr(".[$)", *at) == NULL;
+    bool is_in_group = memchr(text, '(', (size_t)(at - text)) != NULL;
+    for (; *at != '\0'; at++) {
+        /* "(ab)+" and "(ab)c" are rare enough to go without a prefix too. */
+        if (*at == '|' || (*at == ')' && is_in_group && at[1 + strspn(at + 1, ")$")] != '\0')) {
+            count = 0;
+        }
+    }
+    out[count] = '\0';
+}
+
 void regex_free(struct regex *regex)
 {
     if (regex != NULL) {

@@ -16,5 +16,9 @@ enum { REGEX_TEXT_MAX_BYTES = 512 };
 struct regex *regex_compile(const char *pattern, size_t size, char *error, size_t error_size);
 /* Returns true if the whole text matches. */
 bool regex_matches(const struct regex *regex, const char *text, size_t size);
+enum { REGEX_PREFIX_BYTES = 256 };
+/* Writes text with which every match of the pattern starts, such as "orders-" for "(^orders-.*)".
+ * It need not be the longest such text, and may be "". The pattern need not be valid. */
+void regex_find_prefix(const char *pattern, size_t size, char out[REGEX_PREFIX_BYTES]);
 /* `regex` may be NULL. */
 void regex_free(struct regex *regex);

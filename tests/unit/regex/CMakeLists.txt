@@ -1,1 +1,1 @@
-unit_tests(regex_tests USES regex)
+unit_tests(regex_tests USES regex test_rng)

@@ -8,6 +8,7 @@
 
 #include "common/base/utf8.h"
 #include "common/regex/regex.h"
+#include "tests/support/rng.h"
 #include "tests/support/test_main.h"
 
 static void test_the_whole_text_must_match(void **state)
@@ -58,12 +59,67 @@ static void test_invalid_and_nonlinear_patterns_are_rejected(void **state)
     }
 }
 
+static void test_usual_patterns_have_a_prefix(UNUSED void **state)
+{
+    static const char *const cases[][2] = {
+        {"orders-.*", "orders-"}, {"(^app\\.log\\..+$)", "app.log."},
+        {"t1[0-9]", "t1"},        {"orders?", "order"},
+        {"^orders$", "orders"},   {"a.*|b.*", ""},
+        {"(eu-)?orders", ""},     {"(?i)orders", ""},
+        {".*-orders", ""}};
+    for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
+        char prefix[REGEX_PREFIX_BYTES];
+        regex_find_prefix(cases[i][0], strlen(cases[i][0]), prefix);
+        assert_string_equal(prefix, cases[i][1]);
+    }
+}
+
+/* Returns the number of texts that match. */
+static int check_prefix_of(const char *pattern)
+{
+    static const char *const texts[] = {"",   "a",  "b",  "A",   ".",   "aa",  "ab",  "ba",
+                                        "bb", "aB", "a.", "aab", "aba", "abb", "baa", "a.b"};
+    char prefix[REGEX_PREFIX_BYTES];
+    struct regex *regex = regex_compile(pattern, strlen(pattern), NULL, 0);
+    regex_find_prefix(pattern, strlen(pattern), prefix);
+    int count = 0;
+    FOR_EACH(text, texts, regex != NULL && prefix[0] != '\0' ? ARRAY_LENGTH(texts) : 0) {
+        bool matches = regex_matches(regex, *text, strlen(*text));
+        if (matches && !starts_with(*text, prefix)) {
+            fail_msg("%s matches \"%s\", which lacks the prefix %s", pattern, *text, prefix);
+        }
+        count += matches;
+    }
+    regex_free(regex);
+    return count;
+}
+
+static void test_every_match_has_the_prefix(UNUSED void **state)
+{
+    static const char *const tokens[] = {"a",   "a",   "b",   "b",   "(",   "(",   ")",    ")",
+                                         "^",   "$",   ".",   "*",   "?",   "+",   "|",    "{0}",
+                                         "[b]", "[)]", "\\.", "\\)", "\\Q", "\\E", "(?i)", "(?:"};
+    struct rng rng;
+    rng_seed(&rng, 1);
+    int matches = 0;
+    for (int trial = 0; trial < (test_main_is_quick() ? 20000 : 300000); trial++) {
+        LOCAL_BYTES(pattern);
+        for (uint64_t count = 1 + rng_below(&rng, 7); count > 0; count--) {
+            bytes_printf(&pattern, "%s", tokens[rng_below(&rng, ARRAY_LENGTH(tokens))]);
+        }
+        matches += check_prefix_of((const char *)pattern.data);
+    }
+    assert_true(matches > 500);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_whole_text_must_match),
         cmocka_unit_test(test_nul_is_an_ordinary_character),
         cmocka_unit_test(test_invalid_and_nonlinear_patterns_are_rejected),
+        cmocka_unit_test(test_usual_patterns_have_a_prefix),
+        cmocka_unit_test(test_every_match_has_the_prefix),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

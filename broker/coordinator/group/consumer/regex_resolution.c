@@ -1,13 +1,15 @@
 /* Resolves a subscription's regular expression to the topics that the subscriber may describe.
  *
- * Happy path: a heartbeat with a new or outdated pattern waits, lists the topics that its client
- * may describe in slices, and has a worker match them. It then runs again, and stores the matches.
+ * Happy path: a heartbeat with a new or outdated pattern waits, lists the topics that have its
+ * literal prefix and that its client may describe, and has a worker match them. It then runs again,
+ * and stores the matches.
  * The heartbeats of a group do this one at a time. The others wait only if their pattern is new,
  * and usually find it resolved when their turn comes.
  *
  * Failure modes: an invalid or slow pattern fails the heartbeat before it has changed anything. If
  * the client disconnects, the result is dropped and the next heartbeat takes over. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
+#include "common/regex/regex.h"
 #include "common/wire/messages/consumer_group_heartbeat.h"
 #include "common/wire/messages/consumer_group_regular_expression_value.h"
 
@@ -95,7 +97,13 @@ static void list_topics(struct coordinator_call *call)
     struct resolution *r = call->state;
     struct bytes from = r->next_topic;
     r->next_topic = (struct bytes){0};
-    FOR_EACH_TOPIC_FROM(topic, r->service->image, from.size > 0 ? (const char *)from.data : "") {
+    char prefix[REGEX_PREFIX_BYTES];
+    regex_find_prefix(r->input->pattern.data, (size_t)r->input->pattern.size, prefix);
+    const char *first = from.size > 0 ? (const char *)from.data : prefix;
+    FOR_EACH_TOPIC_FROM(topic, r->service->image, first) {
+        if (!starts_with(topic->name, prefix)) {
+            break;
+        }
         if (scheduler_turn_is_over(r->service->env)) {
             bytes_append(&r->next_topic, topic->name, strlen(topic->name) + 1);
             break;
