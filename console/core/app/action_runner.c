@@ -91,6 +91,13 @@ static int64_t poll_timeout_ms(const struct runner *p)
     return MAX(p->timeout_ms, runs_in_cluster ? INTENT_SILENCE_MS : 0);
 }
 
+/* Between batches of partitions, a problem must have the time to show. At the end of an intent, the
+ * brokers must have the time to learn its last moves. */
+static bool needs_usual_pace(const struct action *a)
+{
+    return a->plan.is_intent || (action_has_more(a) && a->batch.phase != ACTION_PHASE_RESOURCE);
+}
+
 static void on_response(void *ctx, const struct action_response *response)
 {
     struct runner *p = ctx;
@@ -103,10 +110,7 @@ static void on_response(void *ctx, const struct action_response *response)
         bool ended = p->action->state == ACTION_OUTCOME;
         session_set_deadline(&p->session, ended ? ACTION_WATCH_MS + p->action->spec.extra_timeout_ms
                                                 : poll_timeout_ms(p));
-        /* Between batches of partitions, the usual pace gives a problem the time to show. */
-        if (!action_has_more(p->action) || p->action->batch.phase == ACTION_PHASE_RESOURCE) {
-            poll_hurry(p->session.poll);
-        }
+        poll_set_hurried(p->session.poll, !needs_usual_pace(p->action));
         poll_now(p->session.poll);
     } else if (p->action->state != ACTION_IN_FLIGHT) {
         finish(p);
@@ -194,7 +198,7 @@ static void start(struct runner *p)
         fflush(p->run->plan_to);
         p->run->plan_printed = true;
     }
-    poll_hurry(p->session.poll);
+    poll_set_hurried(p->session.poll, true);
     poll_now(p->session.poll);
 }
 
@@ -277,7 +281,7 @@ static void plan(struct runner *p, const struct model *m)
     if (p->spec == NULL) {
         action_on_snapshot(p->action, m);
     } else if (open_action(p, m)) {
-        poll_hurry(p->session.poll); /* The plan may need more data. */
+        poll_set_hurried(p->session.poll, true); /* The plan may need more data. */
     } else {
         finish(p);
         return;

@@ -81,7 +81,7 @@ struct poll {
     int64_t allowance_ms; /* See poll_allowance_ms(). */
     bool paused;
     bool on_demand;
-    uint64_t hurried_round; /* The last poll that had begun at poll_hurry(), or 0. */
+    uint64_t hurried_round; /* The last poll before the hurried ones, or 0. */
     bool refresh_requested; /* poll_now() was called since the last poll began. */
     bool is_refresh;        /* This poll was triggered by poll_now(). */
     bool metadata_retried;  /* Metadata was requested a second time in this poll. */

@@ -244,12 +244,13 @@ static int64_t sweep_ms(const struct poll *p)
     return MIN(total_ms, MAX_SWEEP_MS);
 }
 
-/* The services are polled apart from the brokers, and get a few more polls to respond. */
+/* The services are polled apart from the brokers, and get a few more polls at the usual pace. */
 static void complete_survey(struct poll *p)
 {
     enum { MAX_SURVEY_POLLS = 3 };
     if (p->scope.survey_id != 0 &&
-        (!services_are_loading(p->services) || ++p->survey_polls >= MAX_SURVEY_POLLS)) {
+        (!services_are_loading(p->services) ||
+         (hurried_gap_ms(p) < 0 && ++p->survey_polls >= MAX_SURVEY_POLLS))) {
         p->draft->survey_id = p->scope.survey_id;
         p->survey_polls = 0;
     }
@@ -895,9 +896,9 @@ void poll_now(struct poll *p)
     schedule(p);
 }
 
-void poll_hurry(struct poll *p)
+void poll_set_hurried(struct poll *p, bool is_hurried)
 {
-    p->hurried_round = p->round;
+    p->hurried_round = is_hurried ? p->round : 0;
     schedule(p);
 }
 

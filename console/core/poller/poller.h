@@ -179,7 +179,7 @@ void poll_now(struct poll *p);
 /* Lets the next poll follow the current or last one at once, and two more follow soon, whatever the
  * interval and the rate limit. It is for a command that will go on as soon as it has seen enough.
  */
-void poll_hurry(struct poll *p);
+void poll_set_hurried(struct poll *p, bool is_hurried);
 /* Makes the first poll ask for the brokers' recent samples (model/backfill.h). Call it before that
  * poll. */
 void poll_read_recent_samples(struct poll *p);

@@ -537,7 +537,7 @@ static void test_hurried_rounds(UNUSED void **state)
     struct run r;
     begin(&r, 1u << MODEL_CLUSTER, 2);
     for (int repetition = 0; repetition < 2; repetition++) {
-        poll_hurry(r.poll);
+        poll_set_hurried(r.poll, true);
         FOR_EACH(gap_ms, gaps_ms, ARRAY_LENGTH(gaps_ms)) {
             int64_t began_ms = simulated_ms;
             run_next_poll(&r);

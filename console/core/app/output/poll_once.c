@@ -88,7 +88,7 @@ static void continue_or_stop(struct once *o)
     /* Kafka's APIs give a rate only from polls that are apart. */
     if (!o->has_hurried && model_has_recent_samples(o->session.model)) {
         o->has_hurried = true;
-        poll_hurry(o->session.poll);
+        poll_set_hurried(o->session.poll, true);
     }
     session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS + allowance_ms(o));
     if (o->polls_at_once ||
