@@ -199,7 +199,13 @@ static void rewrite(const uint8_t *data, const struct batch *batch, const struct
                                 .renumber = true,
                                 .max_bytes = config->max_message_bytes};
     LOCAL_BYTES(out);
-    if (batch_rewrite(data, batch, &how, &out)) {
+    bool fits = batch_rewrite(data, batch, &how, &out);
+    if (!fits && how.codec == BATCH_GZIP && how.level == COMPRESSION_FAST_GZIP_LEVEL) {
+        how.level = COMPRESSION_DEFAULT_LEVEL; /* A batch that fits on Kafka must fit here. */
+        fits = batch_rewrite(data, batch, &how, &out);
+        result->cost += summary->decompressed_bytes;
+    }
+    if (fits) {
         result->rewritten = buf_copy(out.data, out.size);
     } else {
         reject(

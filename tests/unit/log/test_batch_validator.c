@@ -248,6 +248,22 @@ static void test_compression_levels(void **state)
     }
 }
 
+static void test_fast_gzip_refuses_nothing_that_zlib_fits(UNUSED void **state)
+{
+    struct fixture fast = fixture_new(BATCH_ZSTD, 200, 900);
+    struct fixture small = fixture_new(BATCH_ZSTD, 200, 900);
+    struct fixture limited = fixture_new(BATCH_ZSTD, 200, 900);
+    assert_int_equal(convert(&fast, BATCH_GZIP, COMPRESSION_FAST_GZIP_LEVEL), KAFKA_NONE);
+    assert_int_equal(convert(&small, BATCH_GZIP, 6), KAFKA_NONE);
+    assert_true(small.bytes.size < fast.bytes.size);
+    limited.config.max_message_bytes = (int32_t)small.bytes.size;
+    assert_int_equal(convert(&limited, BATCH_GZIP, COMPRESSION_FAST_GZIP_LEVEL), KAFKA_NONE);
+    assert_same_batch(&limited, &small);
+    fixture_free(&fast);
+    fixture_free(&small);
+    fixture_free(&limited);
+}
+
 static void test_size_limits(void **state)
 {
     (void)state;
@@ -417,6 +433,7 @@ TEST_MAIN()
         cmocka_unit_test(test_offsets_are_renumbered),
         SLOW_TEST(cmocka_unit_test(test_recompression_preserves_records)),
         SLOW_TEST(cmocka_unit_test(test_compression_levels)),
+        cmocka_unit_test(test_fast_gzip_refuses_nothing_that_zlib_fits),
         cmocka_unit_test(test_size_limits),
         cmocka_unit_test(test_summary_suffices_for_ordinary_batches),
         SLOW_TEST(cmocka_unit_test(test_large_record_is_streamed)),
