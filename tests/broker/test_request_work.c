@@ -1,4 +1,5 @@
-/* Checks that no request makes the broker's work grow faster than n log n.
+/* Checks that no request makes the broker's work grow faster than n log n, and that none finds one
+ * object by a pass over all.
  *
  * Each array of each request, and each config value, gets n elements: existing objects, unknown
  * ones, or one object n times. The broker has n objects of each kind, so the product of a request
@@ -12,6 +13,9 @@
  * A function is suspected if its count grows too fast from the first size to the second. It
  * fails if the same happens from the second size to the third, which rules out
  * code that merely starts to run at some size.
+ *
+ * A second test sends requests that name one object of each kind to a broker with few objects and
+ * to one with many. A function fails if its count grows with them, unless it is an expected pass.
  *
  * The program starts itself under Callgrind as a worker, which runs each request in a forked copy
  * of a simulated broker. Usage: test_request_work [PATTERN]
@@ -131,10 +135,10 @@ static void list_scenarios(const char *pattern)
     }
 }
 
-static void run_case(struct populated_broker *b, struct recipe recipe)
+static void run_case(struct populated_broker *b, struct recipe recipe, int32_t count)
 {
     struct arena arena = {0};
-    recipe.count = recipe.variation == VARY_BOUNDARY ? recipe.count : b->size;
+    recipe.count = recipe.variation == VARY_BOUNDARY ? recipe.count : count;
     populated_broker_call(b, &recipe, request_generate(b, &recipe, &arena), RESPONSE_WAIT_MS,
                           &arena);
     one_broker_run(b->node, SETTLE_MS);
@@ -155,7 +159,13 @@ static void cordon_other_dirs(struct populated_broker *b)
     broker_settings_refresh(settings);
 }
 
-/* Reads pairs of a case and a size from stdin, and prints the process id of each measurement. */
+struct order {
+    size_t index;  /* of the case */
+    int32_t size;  /* an index of `sizes`, for the broker's objects */
+    int32_t count; /* the elements of the request's array */
+};
+
+/* Reads orders from stdin, and prints the process id of each measurement. */
 static int run_worker(void)
 {
     struct populated_broker *brokers[SIZES];
@@ -170,21 +180,21 @@ static int run_worker(void)
     CALLGRIND_START_INSTRUMENTATION;
     for (size_t i = case_count; i-- > 0;) {
         if (cases[i].scenario == NULL && cases[i].recipe.variation != VARY_REPEATED) {
-            run_case(scratch, cases[i].recipe);
+            run_case(scratch, cases[i].recipe, scratch->size);
         }
     }
     CALLGRIND_ZERO_STATS;
-    size_t order[2];
-    while (read(STDIN_FILENO, order, sizeof order) == sizeof order) {
+    struct order order;
+    while (read(STDIN_FILENO, &order, sizeof order) == sizeof order) {
         int status = 0;
         pid_t child = fork();
-        const struct waiting_scenario *scenario = cases[order[0]].scenario;
+        const struct waiting_scenario *scenario = cases[order.index].scenario;
         if (child == 0 && scenario != NULL) {
-            scenario->run(brokers[order[1]], scenario);
+            scenario->run(brokers[order.size], scenario);
             _exit(0);
         } else if (child == 0) {
             CALLGRIND_TOGGLE_COLLECT;
-            run_case(brokers[order[1]], cases[order[0]].recipe);
+            run_case(brokers[order.size], cases[order.index].recipe, order.count);
             _exit(0);
         }
         if (child < 0 || waitpid(child, &status, 0) != child || status != 0 ||
@@ -294,11 +304,12 @@ static void read_profile(FILE *file, int size, struct function **functions, stru
     }
 }
 
-static void measure(size_t index, int size, struct function **functions, struct arena *arena)
+static void measure(size_t index, int size, int32_t count, struct function **functions,
+                    struct arena *arena)
 {
-    size_t order[2] = {index, (size_t)size};
+    struct order order = {index, size, count};
     pid_t pid = 0;
-    if (write(worker.input, order, sizeof order) != sizeof order ||
+    if (write(worker.input, &order, sizeof order) != sizeof order ||
         read(worker.output, &pid, sizeof pid) != sizeof pid) {
         fail_msg("%s: the worker failed at size %d", cases[index].name, sizes[size]);
     }
@@ -323,8 +334,8 @@ static int check_case(size_t index)
 {
     struct arena arena = {0};
     struct function *functions = NULL;
-    measure(index, 0, &functions, &arena);
-    measure(index, 1, &functions, &arena);
+    measure(index, 0, sizes[0], &functions, &arena);
+    measure(index, 1, sizes[1], &functions, &arena);
     bool is_suspected = false;
     int64_t total = 0;
     for (const struct function *f = functions; f != NULL; f = f->hh.next) {
@@ -333,7 +344,7 @@ static int check_case(size_t index)
     }
     assert_true(total > 0);
     if (is_suspected) {
-        measure(index, 2, &functions, &arena);
+        measure(index, 2, sizes[2], &functions, &arena);
     }
     int failures = 0;
     for (const struct function *f = functions; f != NULL; f = f->hh.next) {
@@ -362,9 +373,63 @@ static void test_work_is_not_quadratic(void **state)
     assert_int_equal(failures, 0);
 }
 
+/* Shell patterns for the cases that must visit every object of a kind. */
+static const char *const expected_passes[] = {
+    "none",
+};
+
+/* A pass takes at least four instructions for each object. */
+static bool is_pass(const struct function *function)
+{
+    int64_t few = function->instructions[0];
+    int64_t many = function->instructions[SIZES - 1];
+    return many - few >= 4 * (int64_t)sizes[SIZES - 1] && many > GROWTH_MAX * few;
+}
+
+/* Returns the number of functions that fail. */
+static int check_state_case(size_t index)
+{
+    LOCAL_ARENA(arena);
+    struct function *functions = NULL;
+    measure(index, 0, 1, &functions, &arena);
+    measure(index, SIZES - 1, 1, &functions, &arena);
+    int failures = 0;
+    for (const struct function *f = functions; f != NULL; f = f->hh.next) {
+        if (is_pass(f)) {
+            print_error(
+                "FAILED: %s: %s takes %lld instructions among %d objects, and %lld among %d\n",
+                cases[index].name, f->name, (long long)f->instructions[0], sizes[0],
+                (long long)f->instructions[SIZES - 1], sizes[SIZES - 1]);
+            failures++;
+        }
+    }
+    HASH_CLEAR(hh, functions);
+    return failures;
+}
+
+static void test_one_object_needs_no_pass_over_all(UNUSED void **state)
+{
+    int failures = 0;
+    int measured = 0;
+    for (size_t i = 0; i < case_count; i++) {
+        const struct work_case *c = &cases[i];
+        bool is_sample = c->recipe.variation == VARY_NOTHING || c->recipe.alternative != NULL;
+        if (c->scenario == NULL && is_sample &&
+            !ARRAY_ANY(pattern, expected_passes, ARRAY_LENGTH(expected_passes),
+                       fnmatch(*pattern, c->name, 0) == 0)) {
+            failures += check_state_case(i);
+            measured++;
+        }
+    }
+    print_message("measured %d requests among %d and %d objects\n", measured, sizes[0],
+                  sizes[SIZES - 1]);
+    assert_int_equal(failures, 0);
+}
+
 TEST_MAIN()
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_work_is_not_quadratic)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_one_object_needs_no_pass_over_all),
+                                       cmocka_unit_test(test_work_is_not_quadratic)};
     worker.pattern = argc > 1 ? argv[1] : "*";
     list_cases(worker.pattern);
     list_scenarios(worker.pattern);
