@@ -13,8 +13,8 @@ enum batch_codec { BATCH_NONE, BATCH_GZIP, BATCH_SNAPPY, BATCH_LZ4, BATCH_ZSTD }
 enum {
     COMPRESSION_DEFAULT_LEVEL = 0,
     /* The default of compression.gzip.level selects ISA-L. It needs a seventh of the time of zlib's
-     * level 6, and writes up to 15 % more. Compaction and the console keep zlib, because a batch
-     * that they compress again must still fit into max.message.bytes. */
+     * level 6, and usually writes up to 15 % more. Compaction and the console keep zlib, because a
+     * batch that they compress again must still fit into max.message.bytes. */
     COMPRESSION_FAST_GZIP_LEVEL = -1
 };
 

@@ -51,7 +51,7 @@ enum { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
     X(INT, compression_gzip_level, "compression.gzip.level", "-1",                                 \
       CHOICES("-1|1|2|3|4|5|6|7|8|9"), SYNONYMS("compression.gzip.level"),                         \
       DOC("The compression level that the broker uses when compression.type is gzip. A value of "  \
-          "-1 selects a faster encoder, whose output is up to 15 % larger than that of level 6.")) \
+          "-1 selects a faster encoder, whose output is somewhat larger than that of level 6."))   \
     X(INT, compression_lz4_level, "compression.lz4.level", "9", RANGE(1, 17, ""),                  \
       SYNONYMS("compression.lz4.level"),                                                           \
       DOC("The compression level that the broker uses when compression.type is lz4."))             \
