@@ -1,3 +1,4 @@
+add_compile_options(${BARNABAS_LTO_COMPILE_OPTIONS})
 # Each module depends only on those listed before it.
 foreach(dir env memory config metadata metrics telemetry security log history quorum rpc tier inspect controller replica backup coordinator share api forwarding connections server setup os/dev os)
   add_subdirectory(${dir})

@@ -1,3 +1,4 @@
+add_compile_options(${BARNABAS_LTO_COMPILE_OPTIONS})
 foreach(dir base libraries jvm aws wire old_formats acl placement sasl kerberos regex providers tls_config secrets client net credentials)
   add_subdirectory(${dir})
 endforeach()

@@ -65,6 +65,13 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   endif()
 endif()
 
+# Link-time optimization speeds up barnabasd's event loop, which calls many small functions.
+# The objects also keep their ordinary code, because optimizing the console and each test program again would take minutes.
+if(CMAKE_BUILD_TYPE MATCHES "Rel" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND BARNABAS_BROKER AND NOT BARNABAS_SANITIZE)
+  set(BARNABAS_LTO_COMPILE_OPTIONS -flto -ffat-lto-objects)
+  add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,barnabasd>,-flto=auto,-fno-lto>)
+endif()
+
 # ar writes the index itself, so ranlib need not run. Plain ar loads every installed linker plugin, which takes 40 ms for LLVM's.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_AR)
   set(CMAKE_AR ${CMAKE_C_COMPILER_AR})
