@@ -347,14 +347,19 @@ const struct image_quota *image_quota(const struct image *image,
     return entry == NULL ? NULL : &entry->quota;
 }
 
-bool image_has_client_quota_of_user(const struct image *image, const char *user)
+struct image_iterator image_iterate_quotas(const struct image *image,
+                                           const struct image_quota_entity *from)
 {
     LOCAL_BYTES(key);
+    struct image_entry first = {.kind = IMAGE_QUOTA, .quota = {.entity = *from, .key = ""}};
+    return ITERATOR_OF(&image->entries[IMAGE_QUOTA], key_of(&first, &key), entry_node);
+}
+
+bool image_has_client_quota_of_user(const struct image *image, const char *user)
+{
     /* The empty client id sorts after the default one, and before all that are named. */
-    struct image_entry first = {.kind = IMAGE_QUOTA,
-                                .quota = {.entity = {{true, true}, {user, ""}}, .key = ""}};
     struct image_iterator quotas =
-        ITERATOR_OF(&image->entries[IMAGE_QUOTA], key_of(&first, &key), entry_node);
+        image_iterate_quotas(image, &(struct image_quota_entity){{true, true}, {user, ""}});
     const struct image_entry *entry = image_next(&quotas);
     return entry != NULL && strcmp(entry->quota.entity.name[IMAGE_QUOTA_USER], user) == 0;
 }

@@ -116,6 +116,10 @@ size_t image_entry_count(const struct image *image, enum image_entry_kind kind);
 struct image_iterator image_iterate_entries(const struct image *image, enum image_entry_kind kind);
 #define FOR_EACH_ENTRY(item, image, kind)                                                          \
     IMAGE_LOOP(image_entry, item, image_iterate_entries(image, kind))
+/* Visits the quotas from this entity on. They are sorted by user, client id and address; for each,
+ * the entities without one come first, and then the default. */
+struct image_iterator image_iterate_quotas(const struct image *image,
+                                           const struct image_quota_entity *from);
 /* Visits the ACLs by resource name, principal and id, each in byte order, from these values on. */
 struct image_iterator image_iterate_acls(const struct image *image, struct wire_str resource_name,
                                          const char *principal, const struct uuid *id);

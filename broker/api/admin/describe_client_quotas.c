@@ -58,15 +58,37 @@ static bool matches(const struct listing *listing, const struct image_quota_enti
     return true;
 }
 
-static bool is_same_entity(const struct image_quota_entity *a, const struct image_quota_entity *b)
+/* Compares the first `types` entity types. */
+static bool is_same_entity(const struct image_quota_entity *a, const struct image_quota_entity *b,
+                           int types)
 {
-    for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+    for (int type = 0; type < types; type++) {
         if (a->has[type] != b->has[type] ||
             !wire_str_equal(wire_str(a->name[type]), wire_str(b->name[type]))) {
             return false;
         }
     }
     return true;
+}
+
+/* Returns the number of leading entity types that the filter fixes, and stores them in *first. The
+ * quotas that have those in common are adjacent. No entity has both an address and another type. */
+static int find_range(const struct listing *listing, struct image_quota_entity *first)
+{
+    const struct describe_client_quotas_request *body = listing->request->body;
+    bool excludes_others = body->strict || listing->filter[IMAGE_QUOTA_IP] != NULL;
+    int type = 0;
+    for (; type < IMAGE_QUOTA_TYPES; type++) {
+        const struct describe_client_quotas_request_component *c = listing->filter[type];
+        if (c == NULL ? !excludes_others : c->match_type == MATCH_ANY) {
+            break;
+        }
+        first->has[type] = c != NULL;
+        if (c != NULL && c->match_type == MATCH_NAME) {
+            first->name[type] = wire_str_dup(&listing->request->arena, c->match);
+        }
+    }
+    return type;
 }
 
 static void add_quota(struct listing *listing, const struct image_entry *from)
@@ -76,7 +98,7 @@ static void add_quota(struct listing *listing, const struct image_entry *from)
     if (!matches(listing, entity)) {
         return;
     }
-    if (listing->last == NULL || !is_same_entity(listing->last, entity)) {
+    if (listing->last == NULL || !is_same_entity(listing->last, entity, IMAGE_QUOTA_TYPES)) {
         struct describe_client_quotas_response_entry *entry =
             &response->entries.items[response->entries.count++];
         listing->last = entity;
@@ -122,11 +144,20 @@ static void list_quotas(struct request *request, void *message)
     response->error_message = wire_str(why);
     response->entries.count = -1;
     if (response->error_code == KAFKA_NONE) {
-        size_t count = image_entry_count(request_image(request), IMAGE_QUOTA);
+        struct image_quota_entity first = {0};
+        int fixed_types = find_range(&listing, &first);
+        size_t count = 0;
+        IMAGE_LOOP(image_entry, entry, image_iterate_quotas(request_image(request), &first)) {
+            if (!is_same_entity(&first, &entry->quota.entity, fixed_types)) {
+                break;
+            }
+            count++;
+        }
         API_RESERVE(request, response->entries, count);
         listing.next_value = arena_array(&request->arena, count, sizeof *listing.next_value);
-        FOR_EACH_ENTRY(entry, request_image(request), IMAGE_QUOTA) {
-            add_quota(&listing, entry);
+        struct image_iterator quotas = image_iterate_quotas(request_image(request), &first);
+        for (size_t i = 0; i < count; i++) {
+            add_quota(&listing, image_next(&quotas));
         }
         for (int32_t i = 0; i < response->entries.count; i++) {
             place_producer_rate(&response->entries.items[i]);
