@@ -120,7 +120,7 @@ static int64_t sample_number(const struct generator *g, struct place place)
     if (strcmp(name, "count") == 0) {
         bool has_many = g->recipe->field != NULL && grows(g, g->recipe->field) &&
                         strcmp(g->recipe->field->name, "assignments") == 0;
-        return (place.object == 0 ? b->size : 1) + (has_many ? g->recipe->count : 1);
+        return (place.object == 0 ? b->first_size : 1) + (has_many ? g->recipe->count : 1);
     }
     if (strcmp(name, "member_epoch") == 0 && api_is_in(g, "ConsumerGroupHeartbeat")) {
         return b->member_epoch;
@@ -234,7 +234,7 @@ static struct wire_str sample_string(const struct generator *g, struct place pla
         if (!api_is_in(g, "JoinGroup SyncGroup Heartbeat LeaveGroup")) {
             return field->flags & WIRE_DEFAULT_NULL ? WIRE_STR_NULL : wire_str("");
         }
-        if (place.object < g->broker->size) {
+        if (place.object < g->broker->first_size) {
             return g->broker->member_ids[place.object];
         }
     }
@@ -356,7 +356,7 @@ static int32_t sample_count(const struct generator *g, const struct wire_field *
     }
     if (!is_in(field->name, "forgotten_topics_data offline_log_dirs cordoned_log_dirs deletions "
                             "configuration_keys producer_id_filters cursor mirror "
-                            "mirrored_partitions") ||
+                            "mirrored_partitions hung_log_dirs") ||
         encloses(field, g->recipe->field)) {
         return 1;
     }

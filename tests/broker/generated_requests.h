@@ -9,10 +9,12 @@
 enum route { ROUTE_BROKER, ROUTE_CONTROLLER, ROUTE_ENVELOPE, ROUTES };
 
 /* A combined node with `size` topics, groups of each kind, transactional ids, ACLs, quotas and
- * users. Object 0 of each kind also has `size` partitions, members or offsets. */
+ * users. Object 0 of each kind has `first_size` partitions, members or offsets, and the others
+ * have one. */
 struct populated_broker {
     struct one_broker *node;
     int32_t size;
+    int32_t first_size;
     bool is_populated;
     struct raw_conn *conns[ROUTES];
     struct arena arena;
@@ -70,9 +72,12 @@ void *request_generate(const struct populated_broker *b, const struct recipe *re
 void request_set_number(const struct wire_field *field, void *at, int64_t value);
 bool route_serves(enum route route, const struct api_row *row);
 
+/* These two set first_size to `size`. */
 struct populated_broker *populated_broker_new(int32_t size);
 /* `overrides` is a NULL-terminated list of "KEY=VALUE" settings. */
 struct populated_broker *populated_broker_new_with(int32_t size, const char *const *overrides);
+/* Returns a broker on which object 0 has the same small size, however many objects there are. */
+struct populated_broker *populated_broker_new_with_small_objects(int32_t size);
 /* Kills the broker and starts it again. */
 void populated_broker_restart(struct populated_broker *b);
 void populated_broker_free(struct populated_broker *b);

@@ -87,14 +87,16 @@ void *populated_broker_call(struct populated_broker *b, const struct recipe *rec
                : call(b, recipe->route, recipe->key, recipe->version, request, wait_ms, arena);
 }
 
-/* Generates a request in which the array at `path`, unless that is NULL, names all objects. */
+/* Generates a request in which the array at `path`, unless that is NULL, names all objects. A
+ * nested array, or that of a commit, names the parts of object 0. */
 static void *generate(struct populated_broker *b, int16_t key, int16_t version, const char *path)
 {
     struct recipe recipe = {.key = key, .version = version};
     if (path != NULL) {
         recipe.variation = VARY_EXISTING;
         recipe.field = request_field(key, version, path);
-        recipe.count = b->size;
+        bool is_of_first = strchr(path, '.') != NULL || key == WIRE_OFFSET_COMMIT;
+        recipe.count = is_of_first ? b->first_size : b->size;
     }
     return request_generate(b, &recipe, &b->arena);
 }
@@ -149,7 +151,8 @@ static void add_offsets(struct populated_broker *b)
 /* The groups are left waiting for their leaders' assignments. */
 static void add_classic_groups(struct populated_broker *b)
 {
-    int32_t count = 2 * b->size - 1;
+    int32_t members = b->first_size;
+    int32_t count = members + b->size - 1;
     struct raw_conn **conns = arena_array(&b->arena, (size_t)count, sizeof(struct raw_conn *));
     struct join_group_request *join = generate(b, WIRE_JOIN_GROUP, 3, NULL);
     join->member_id = wire_str("");
@@ -159,15 +162,15 @@ static void add_classic_groups(struct populated_broker *b)
     }
     int32_t id = 0;
     for (int32_t i = 0; i < count; i++) {
-        join->group_id = name_of(b, "classic", i < b->size ? 0 : i - b->size + 1);
+        join->group_id = name_of(b, "classic", i < members ? 0 : i - members + 1);
         id = raw_conn_send(conns[i], WIRE_JOIN_GROUP, 3, join);
     }
     for (int32_t i = 0, followers = 0; i < count; i++) {
         const struct join_group_response *joined =
             raw_conn_receive(conns[i], WIRE_JOIN_GROUP, 3, id, &b->arena);
         assert_int_equal(joined->error_code, KAFKA_NONE);
-        if (i < b->size) {
-            assert_true(joined->members.count > 0 || followers + 1 < b->size);
+        if (i < members) {
+            assert_true(joined->members.count > 0 || followers + 1 < members);
             b->member_ids[joined->members.count > 0 ? 0 : ++followers] = joined->member_id;
         }
         raw_conn_free(conns[i]);
@@ -181,10 +184,11 @@ static void add_consumer_groups(struct populated_broker *b)
     join->topic_partitions.count = 0;
     join->rebalance_timeout_ms = 900000;
     /* Member 0 of group 0 joins last, so that it has the group's epoch. */
-    for (int32_t i = 2 * b->size - 2; i >= 0; i--) {
-        join->group_id = name_of(b, "consumer", i < b->size ? 0 : i - b->size + 1);
-        join->member_id = name_of(b, "member_id", i < b->size ? i : 0);
-        join->subscribed_topic_names.items[0] = name_of(b, "topic", i < b->size ? 0 : 1);
+    int32_t members = b->first_size;
+    for (int32_t i = members + b->size - 2; i >= 0; i--) {
+        join->group_id = name_of(b, "consumer", i < members ? 0 : i - members + 1);
+        join->member_id = name_of(b, "member_id", i < members ? i : 0);
+        join->subscribed_topic_names.items[0] = name_of(b, "topic", i < members ? 0 : 1);
         const struct consumer_group_heartbeat_response *joined =
             submit(b, WIRE_CONSUMER_GROUP_HEARTBEAT, 1, join);
         assert_int_equal(joined->error_code, KAFKA_NONE);
@@ -232,12 +236,8 @@ void populated_broker_restart(struct populated_broker *b)
     one_broker_run(b->node, 500); /* The coordinators load their logs. */
 }
 
-struct populated_broker *populated_broker_new(int32_t size)
-{
-    return populated_broker_new_with(size, (const char *[]){NULL});
-}
-
-struct populated_broker *populated_broker_new_with(int32_t size, const char *const *overrides)
+static struct populated_broker *populate(int32_t size, int32_t first_size,
+                                         const char *const *overrides)
 {
     const char *settings[32] = {
         "listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
@@ -258,6 +258,7 @@ struct populated_broker *populated_broker_new_with(int32_t size, const char *con
     struct populated_broker *b = mem_zalloc(sizeof *b);
     b->node = one_broker_new(1, settings);
     b->size = size;
+    b->first_size = first_size;
     b->topic_ids = arena_array(&b->arena, (size_t)size, sizeof *b->topic_ids);
     b->member_ids = arena_array(&b->arena, (size_t)size, sizeof *b->member_ids);
     b->producer_ids = arena_array(&b->arena, (size_t)size, sizeof *b->producer_ids);
@@ -273,6 +274,21 @@ struct populated_broker *populated_broker_new_with(int32_t size, const char *con
     add_transactions(b);
     b->is_populated = true;
     return b;
+}
+
+struct populated_broker *populated_broker_new(int32_t size)
+{
+    return populate(size, size, (const char *[]){NULL});
+}
+
+struct populated_broker *populated_broker_new_with(int32_t size, const char *const *overrides)
+{
+    return populate(size, size, overrides);
+}
+
+struct populated_broker *populated_broker_new_with_small_objects(int32_t size)
+{
+    return populate(size, 2, (const char *[]){NULL});
 }
 
 void populated_broker_deny_all(struct populated_broker *b, enum route route)

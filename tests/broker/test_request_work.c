@@ -160,20 +160,23 @@ static void cordon_other_dirs(struct populated_broker *b)
 }
 
 struct order {
-    size_t index;  /* of the case */
-    int32_t size;  /* an index of `sizes`, for the broker's objects */
-    int32_t count; /* the elements of the request's array */
+    size_t index; /* of the case */
+    int32_t size; /* an index of `sizes` */
+    /* The request names one object, which is small. Otherwise its array has that size too. */
+    bool is_for_one;
 };
 
 /* Reads orders from stdin, and prints the process id of each measurement. */
 static int run_worker(void)
 {
-    struct populated_broker *brokers[SIZES];
+    struct populated_broker *brokers[2][SIZES]; /* by order.is_for_one and order.size */
     for (int i = 0; i < SIZES; i++) {
-        brokers[i] = populated_broker_new(sizes[i]);
-        cordon_other_dirs(brokers[i]);
+        brokers[false][i] = populated_broker_new(sizes[i]);
+        brokers[true][i] = populated_broker_new_with_small_objects(sizes[i]);
+        cordon_other_dirs(brokers[false][i]);
         /* Formatting messages would take half of the test's time. */
-        env_set_log_level(sim_node_env(brokers[i]->node->node), LOGGER_ERROR);
+        env_set_log_level(sim_node_env(brokers[false][i]->node->node), LOGGER_ERROR);
+        env_set_log_level(sim_node_env(brokers[true][i]->node->node), LOGGER_ERROR);
     }
     /* Valgrind translates code when it first runs. The children inherit these translations. */
     struct populated_broker *scratch = populated_broker_new(2);
@@ -189,12 +192,13 @@ static int run_worker(void)
         int status = 0;
         pid_t child = fork();
         const struct waiting_scenario *scenario = cases[order.index].scenario;
+        struct populated_broker *b = brokers[order.is_for_one][order.size];
         if (child == 0 && scenario != NULL) {
-            scenario->run(brokers[order.size], scenario);
+            scenario->run(b, scenario);
             _exit(0);
         } else if (child == 0) {
             CALLGRIND_TOGGLE_COLLECT;
-            run_case(brokers[order.size], cases[order.index].recipe, order.count);
+            run_case(b, cases[order.index].recipe, order.is_for_one ? 1 : sizes[order.size]);
             _exit(0);
         }
         if (child < 0 || waitpid(child, &status, 0) != child || status != 0 ||
@@ -304,10 +308,10 @@ static void read_profile(FILE *file, int size, struct function **functions, stru
     }
 }
 
-static void measure(size_t index, int size, int32_t count, struct function **functions,
+static void measure(size_t index, int size, bool is_for_one, struct function **functions,
                     struct arena *arena)
 {
-    struct order order = {index, size, count};
+    struct order order = {index, size, is_for_one};
     pid_t pid = 0;
     if (write(worker.input, &order, sizeof order) != sizeof order ||
         read(worker.output, &pid, sizeof pid) != sizeof pid) {
@@ -334,8 +338,8 @@ static int check_case(size_t index)
 {
     struct arena arena = {0};
     struct function *functions = NULL;
-    measure(index, 0, sizes[0], &functions, &arena);
-    measure(index, 1, sizes[1], &functions, &arena);
+    measure(index, 0, false, &functions, &arena);
+    measure(index, 1, false, &functions, &arena);
     bool is_suspected = false;
     int64_t total = 0;
     for (const struct function *f = functions; f != NULL; f = f->hh.next) {
@@ -344,7 +348,7 @@ static int check_case(size_t index)
     }
     assert_true(total > 0);
     if (is_suspected) {
-        measure(index, 2, sizes[2], &functions, &arena);
+        measure(index, 2, false, &functions, &arena);
     }
     int failures = 0;
     for (const struct function *f = functions; f != NULL; f = f->hh.next) {
@@ -373,17 +377,22 @@ static void test_work_is_not_quadratic(void **state)
     assert_int_equal(failures, 0);
 }
 
-/* Shell patterns for the cases that must visit every object of a kind. */
+/* The APIs whose sample requests concern every object of a kind. */
 static const char *const expected_passes[] = {
-    "none",
-};
+    /* Listings. */
+    "ListGroups", "ListTransactions", "ListConfigResources", "DescribeStatistics",
+    "DescribeSetAside", "DescribeHistory",
+    /* Self-healing plans again after these. Changes that follow each other share one plan. */
+    "CreateTopics", "CreatePartitions", "BrokerRegistration",
+    /* Any group may have offsets of the topic, and the checkpoint files list all partitions. */
+    "DeleteTopics"};
 
-/* A pass takes at least four instructions for each object. */
-static bool is_pass(const struct function *function)
+/* A pass takes at least two instructions for each object. */
+static bool grows_with_objects(const struct function *function, int size)
 {
-    int64_t few = function->instructions[0];
-    int64_t many = function->instructions[SIZES - 1];
-    return many - few >= 4 * (int64_t)sizes[SIZES - 1] && many > GROWTH_MAX * few;
+    int64_t fewer = function->instructions[size - 1];
+    int64_t more = function->instructions[size];
+    return more - fewer >= 2 * (int64_t)(sizes[size] - sizes[size - 1]) && more > 2 * fewer;
 }
 
 /* Returns the number of functions that fail. */
@@ -391,11 +400,12 @@ static int check_state_case(size_t index)
 {
     LOCAL_ARENA(arena);
     struct function *functions = NULL;
-    measure(index, 0, 1, &functions, &arena);
-    measure(index, SIZES - 1, 1, &functions, &arena);
+    for (int size = 0; size < SIZES; size++) {
+        measure(index, size, true, &functions, &arena);
+    }
     int failures = 0;
     for (const struct function *f = functions; f != NULL; f = f->hh.next) {
-        if (is_pass(f)) {
+        if (grows_with_objects(f, 1) && grows_with_objects(f, 2)) {
             print_error(
                 "FAILED: %s: %s takes %lld instructions among %d objects, and %lld among %d\n",
                 cases[index].name, f->name, (long long)f->instructions[0], sizes[0],
@@ -415,8 +425,8 @@ static void test_one_object_needs_no_pass_over_all(UNUSED void **state)
         const struct work_case *c = &cases[i];
         bool is_sample = c->recipe.variation == VARY_NOTHING || c->recipe.alternative != NULL;
         if (c->scenario == NULL && is_sample &&
-            !ARRAY_ANY(pattern, expected_passes, ARRAY_LENGTH(expected_passes),
-                       fnmatch(*pattern, c->name, 0) == 0)) {
+            !ARRAY_ANY(api, expected_passes, ARRAY_LENGTH(expected_passes),
+                       strcmp(*api, wire_api_of(c->recipe.key)->name) == 0)) {
             failures += check_state_case(i);
             measured++;
         }
