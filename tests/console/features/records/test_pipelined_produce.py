@@ -28,10 +28,13 @@ def lines(count, keys=1):
 
 
 class FaultyProxy(socks_proxy.Proxy):
-    """Delays responses until the client pauses. `fault` maps the number of a Produce request to what befalls it."""
+    """Delays responses until the client pauses. `fault` maps the number of a Produce request to what befalls it.
 
-    def __init__(self, fault):
-        self.fault, self.produces, self.most_in_flight = fault, 0, 0
+    After the first Produce response, it also delays them until `awaited` requests have been in flight at once.
+    """
+
+    def __init__(self, fault, awaited):
+        self.fault, self.awaited, self.produces, self.most_in_flight = fault, awaited, 0, 0
         super().__init__({})
 
     def forward(self, client, broker):
@@ -39,7 +42,8 @@ class FaultyProxy(socks_proxy.Proxy):
         with contextlib.suppress(OSError):
             while True:
                 readable = select.select([client, broker], [], [])[0]
-                is_request = client in readable or select.select([client], [], [], 0.05)[0]
+                pause_s = 10 if self.produces > 1 and self.most_in_flight < self.awaited else 0.05
+                is_request = client in readable or select.select([client], [], [], pause_s)[0]
                 frame = read_frame(client if is_request else broker)
                 if not frame or (not is_request and faults.pop(frame[4:8], None) == 'lost response'):
                     return
@@ -60,8 +64,8 @@ class PipelinedProduce(RecordsTest):
         cls.servers = Cluster(1).start()
         cls.addClassCleanup(cls.servers.close)
 
-    def produce_through(self, fault, data, status=0):
-        proxy = FaultyProxy(fault)
+    def produce_through(self, fault, data, status=0, awaited=0):
+        proxy = FaultyProxy(fault, awaited)
         self.addCleanup(proxy.close)
         options = '--socks5', proxy.address, '--key-separator', ':', '--partitioner', 'murmur2', '--format', 'json'
         return proxy, json.loads(self.produce(*options, data=data, status=status))
@@ -74,10 +78,9 @@ class PipelinedProduce(RecordsTest):
         return numbers
 
     def test_up_to_five_in_flight(self):
-        """A slow console may pause before the fifth request, and the proxy then releases a response."""
         self.create()
-        proxy, result = self.produce_through(lambda _: None, lines(5000))
-        assert 1 < proxy.most_in_flight <= 5
+        proxy, result = self.produce_through(lambda _: None, lines(5000), awaited=5)
+        assert proxy.most_in_flight == 5
         assert (result['produced'], result['input_completed']) == (5000, 5000)
         assert self.stored_numbers() == {0: list(range(5000))}
 
