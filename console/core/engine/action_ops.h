@@ -16,12 +16,22 @@ enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_
 
 /* In all these tables, a member whose comment names a default may be left out. */
 
+/* The topics that a shell command has to read. It reads all of them for a pattern, for a survey of
+ * the consequences, and to suggest a name if the topic is missing. */
+enum action_topics {
+    READS_ALL_TOPICS,
+    READS_NO_TOPICS,
+    READS_NAMED_TOPIC, /* spec->topic */
+    READS_NEW_TOPIC    /* The same, but it is expected to be missing. */
+};
+
 /* What a kind's plans depend on. By default that is the metadata, the reassignments and the topics'
  * main configs, which are always polled. */
 struct action_reads {
     /* What every plan needs: only `parts`, `everything`, `broker_settings`, `features`,
      * `broken_links` and `current_damage`. */
     struct poll_scope needs;
+    enum action_topics topics;
     /* Adds the data that only this spec needs to `scope`. */
     void (*poll_scope)(const struct action_spec *spec, struct poll_scope *scope);
     /* Reads data that snapshots lack; see action_query.h. */

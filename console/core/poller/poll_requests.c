@@ -14,6 +14,18 @@
 
 /* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
  * controller. */
+/* A request for one topic gets an error where a listing would leave that topic out. */
+static void apply_listed_topics(struct call *c, struct metadata_response response)
+{
+    const struct metadata_request *request = c->request;
+    if (request->topics.count == 1 && response.topics.count == 1) {
+        enum kafka_error error = response.topics.items[0].error_code;
+        response.topics.count =
+            error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION && error != KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    }
+    apply_metadata(c->poll->draft, &response, clock_ms());
+}
+
 static void on_metadata(struct call *c, const void *response)
 {
     struct poll *p = c->poll;
@@ -24,7 +36,7 @@ static void on_metadata(struct call *c, const void *response)
     p->round_error[0] = '\0';
     p->metadata_round = p->round;
     if (c->api->key == WIRE_METADATA) {
-        apply_metadata(p->draft, response, clock_ms());
+        apply_listed_topics(c, *(const struct metadata_response *)response);
     } else {
         apply_controllers(p->draft, response, clock_ms());
     }
@@ -75,7 +87,11 @@ static void request_cluster(struct poll *p)
     }
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_METADATA, MODEL_CLUSTER, on_metadata);
     struct metadata_request *m = c->request;
-    m->topics.count = -1; /* A null array requests all topics. */
+    const char *only = p->scope.only_topic;
+    m->topics.count = only == NULL ? -1 : 0; /* A null array requests all topics. */
+    if (only != NULL && only[0] != '\0') {
+        PUSH_ITEM(&c->arena, m->topics)->name = wire_str(arena_strdup(&c->arena, only));
+    }
     m->allow_auto_topic_creation = false;
     poll_call_send(c, 4); /* Earlier versions cannot forbid the creation of topics. */
 }

@@ -87,6 +87,9 @@ struct poll;
 struct poll_scope {
     unsigned parts;  /* The categories of data to fetch, with one bit per enum model_part_id. */
     bool everything; /* Sample all partitions and groups in every poll, whatever the load. */
+    /* NULL for all topics. Otherwise snapshots have only this topic, or none if it is "". The name
+     * is in `arena`. */
+    const char *only_topic;
     /* The partitions and groups that have priority: they do not wait for their turn. Without
      * MODEL_OFFSETS or `everything`, no other groups are sampled. */
     struct poll_name *partitions;

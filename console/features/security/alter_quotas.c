@@ -74,6 +74,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static const struct action_ops alter_quotas = {
     .reads.needs.parts = SECURITY_ENTRY_PARTS,
+    .reads.topics = READS_NO_TOPICS,
     .rights.on_cluster = ACL_ALTER_CONFIGS,
     .plan = alter_security_plan,
     .preview.kafka_command = kafka_command,

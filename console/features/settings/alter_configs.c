@@ -711,7 +711,8 @@ void alter_configs_list_rights(struct right_list *out, const struct action_plan 
 
 /* Without a resource, the changes are those of the cluster's defaults. */
 const struct action_ops action_alter_configs = {CONFIG_OPS};
-const struct action_ops action_topic_config = {.arguments = {action_spec_set_topic}, CONFIG_OPS};
+const struct action_ops action_topic_config = {
+    .arguments = {action_spec_set_topic}, .reads.topics = READS_NAMED_TOPIC, CONFIG_OPS};
 const struct action_ops action_group_config = {.arguments = {action_spec_set_group}, CONFIG_OPS};
 const struct action_ops action_broker_config = {
     .arguments = {action_spec_set_broker}, CONFIG_OPS, .rights.on_cluster = ACL_ALTER_CONFIGS};

@@ -193,6 +193,7 @@ const struct action_ops action_topic_create = {
     .parse = parse,
     .resolve = resolve,
     .reads.poll_scope = poll_scope,
+    .reads.topics = READS_NEW_TOPIC,
     .rights.on_topics = ACL_CREATE,
     .plan = plan_create,
     .preview.kafka_command = kafka_command,

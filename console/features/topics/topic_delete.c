@@ -143,6 +143,7 @@ static enum err resolve_deletion(struct action_spec *spec, const struct model *m
 const struct action_ops action_topic_delete = {
     .name = "topic-delete",
     .sharing = SHARES_PLAN,
+    .reads.topics = READS_NAMED_TOPIC,
     .rights.on_topics = ACL_DELETE,
     .plan = plan_deletion,
     .preview.kafka_command = kafka_command,
