@@ -65,13 +65,6 @@ if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   endif()
 endif()
 
-# Link-time optimization speeds up barnabasd's event loop, which calls many small functions.
-# The objects also keep their ordinary code, because optimizing the console and each test program again would take minutes.
-if(CMAKE_BUILD_TYPE MATCHES "Rel" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND BARNABAS_BROKER AND NOT BARNABAS_SANITIZE)
-  set(BARNABAS_LTO_COMPILE_OPTIONS -flto -ffat-lto-objects)
-  add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,barnabasd>,-flto=auto,-fno-lto>)
-endif()
-
 # ar writes the index itself, so ranlib need not run. Plain ar loads every installed linker plugin, which takes 40 ms for LLVM's.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_AR)
   set(CMAKE_AR ${CMAKE_C_COMPILER_AR})
@@ -95,8 +88,17 @@ endif()
 if(CMAKE_BUILD_TYPE MATCHES "Rel")
   file(RELATIVE_PATH source_from_build ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/CMakeLists.txt)
   string(REPLACE CMakeLists.txt "" source_from_build ${source_from_build})
-  add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=${source_from_build} -ffile-prefix-map=${PROJECT_BINARY_DIR}=.
+  set(path_maps -ffile-prefix-map=${PROJECT_SOURCE_DIR}/=${source_from_build} -ffile-prefix-map=${PROJECT_BINARY_DIR}=.
     -ffile-prefix-map=${PROJECT_BINARY_DIR}/=)
+  add_compile_options(${path_maps})
+endif()
+
+# Link-time optimization speeds up barnabasd's event loop, which calls many small functions. The objects also keep their ordinary
+# code, because optimizing the console and each test program again would take minutes. With -flto, GCC passes the path maps neither
+# to the assembler nor to the link step.
+if(CMAKE_BUILD_TYPE MATCHES "Rel" AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND BARNABAS_BROKER AND NOT BARNABAS_SANITIZE)
+  set(BARNABAS_LTO_COMPILE_OPTIONS -flto -ffat-lto-objects -Wa,--debug-prefix-map=${PROJECT_BINARY_DIR}=.)
+  add_link_options(${path_maps} $<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,barnabasd>,-flto=auto,-fno-lto>)
 endif()
 
 # clang refuses a precompiled header for a target with other flags.
