@@ -132,6 +132,8 @@ run_ci() {
     BARNABAS_QUICK=1 step run_ctest asan -LE exhaustive -E "$scenarios"
     step run_ctest release -R "^test_|$scenarios" -E test_request_work
     start_background 19 step tests/sim/run_seeds.sh build/release/tests/sim/sim
+    # Only this build of barnabasd is optimized at link time.
+    step run_pytest release tests/integration/test_{crash_report,failover}.py tests/stored -m "$QUICK" -n $((2 * CORES)) --setting "$SMALL_JOURNAL"
     step quick_python_tests asan $((3 * CORES))
     step selected_slow_tests
     finish_background
