@@ -298,7 +298,8 @@ static bool has_groups_elsewhere(const json_t *claims, const char *claim_name)
 
 /* Keycloak and Entra ID omit an empty claim. But a client can also leave out the scope that adds
  * the claim, or the setting can be misspelled, so the groups are unknown rather than none.
- * AD FS sends a single group as a string. */
+ * An empty array means that the user has no groups. AD FS sends a single group as a string. Any
+ * other claim that is not an array of strings makes the token invalid. */
 static enum err read_groups(const json_t *claims, const char *claim_name, const char *subject,
                             struct jwt_identity *out, struct err_text *why)
 {

@@ -4,6 +4,7 @@
 
 enum { PREFIX_BYTES = sizeof ACL_GROUP_PREFIX - 1, NAMES_MAX_BYTES = 230 };
 
+/* Any of these may separate the names in one string. */
 #define SEPARATORS " ,;|\"'[]"
 
 const struct acl_groups acl_unknown_groups = {.names = ""};
