@@ -1,5 +1,6 @@
 /* Iterates over the items of shards while they are created and deleted. */
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "common/base/cpu_cache.h"
 #include "common/wire/kafka_error.h"
 
 static const UT_hash_handle *handle_of(const struct coordinator_shard *shard, const void *item)
@@ -36,6 +37,8 @@ void *shard_scan_next(struct shard_scan *scan)
         scan->current = handle_of(scan->shard, item)->next;
         scan->partly_visited = false;
         ASSERT(scan->current != NULL);
+        cpu_cache_load(scan->current, 1);
+        cpu_cache_load(handle_of(scan->shard, scan->current), sizeof(UT_hash_handle));
     }
     return item;
 }
