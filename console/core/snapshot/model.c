@@ -153,7 +153,9 @@ struct model_topic *model_find_topic(const struct model *m, const char *name)
 
 bool model_topic_matches(const struct model_topic *t, const char *pattern)
 {
-    return strcmp(pattern, t->name) == 0 || (!t->internal && fnmatch(pattern, t->name, 0) == 0);
+    bool has_wildcards = strpbrk(pattern, "*?[\\") != NULL;
+    return has_wildcards ? !t->internal && fnmatch(pattern, t->name, 0) == 0
+                         : strcmp(pattern, t->name) == 0;
 }
 
 bool model_topic_is_internal(const struct model *m, const char *name)
