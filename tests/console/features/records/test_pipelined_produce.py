@@ -4,8 +4,10 @@ import contextlib
 import json
 import random
 import select
+import signal
 import socket
 import struct
+import subprocess
 
 import pytest
 
@@ -118,3 +120,23 @@ class PipelinedProduce(RecordsTest):
         wait_for('the command ends', lambda: producer.poll() is not None)
         assert producer.returncode == 1
         assert 'max.message.bytes' in producer.stderr.read()
+
+    def test_interrupted_restore(self):
+        """Ctrl+C also ends the writer of a pipe, which must not pass for the end of the export."""
+        self.create()
+        self.produce('original')
+        export = self.barnabas('topic', 'consume', self.topic, '--format', 'json')
+        producer = subprocess.Popen(
+            [*self.command, 'topic', 'produce', self.topic],
+            env=self.env,
+            text=True,
+            stdin=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+        )
+        with producer:
+            print(export * 3, file=producer.stdin, flush=True)
+            assert 'restored once it ends' in producer.stderr.readline()
+            producer.send_signal(signal.SIGINT)
+            assert 'interrupted' in producer.communicate(timeout=60)[1]
+        assert producer.returncode != 0
+        assert self.values() == ['original']
