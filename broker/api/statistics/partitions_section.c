@@ -154,6 +154,13 @@ static void fill_log(struct statistics_call *call, const struct replica *replica
     }
 }
 
+static bool is_requested(const struct statistics_call *call, const struct replica *replica)
+{
+    const struct describe_statistics_request *body = call->request->body;
+    return !replica_is_deleted(replica) &&
+           (body->only_topic.size < 0 || wire_str_is(body->only_topic, replica_topic(replica)));
+}
+
 bool statistics_step_partitions(struct statistics_call *call)
 {
     const struct replica *replica =
@@ -162,7 +169,7 @@ bool statistics_step_partitions(struct statistics_call *call)
         return false;
     }
     struct describe_statistics_response_topic *topic =
-        replica_is_deleted(replica) ? NULL : topic_of(call, replica);
+        is_requested(call, replica) ? topic_of(call, replica) : NULL;
     if (topic == NULL) {
         return true;
     }

@@ -30,7 +30,7 @@ struct runner {
     const struct options *options;
     struct action *action;
     struct action_spec *spec; /* NULL once the action has taken it. */
-    enum action_topics topics; /* It can change only to READS_ALL_TOPICS. */
+    const char *only_topic;   /* See struct poll_scope. */
     struct session session;   /* Its deadline ends the run if a poll takes too long. */
     uint64_t transfer_mark;   /* See admin_client_has_transferred_since(). */
     int64_t timeout_ms;
@@ -46,11 +46,14 @@ struct runner {
     struct err_text start_error; /* The reason why the action could not start, or empty. */
 };
 
-static enum action_topics choose_topics(const struct action_spec *spec)
+/* Returns the value for poll_scope.only_topic. */
+static const char *choose_only_topic(const struct action_spec *spec, struct arena *arena)
 {
     enum action_topics topics = spec->ops->reads.topics;
     bool names_one = spec->marks == NULL && topic_name_valid(wire_str(spec->topic), NULL);
-    return topics == READS_NO_TOPICS || names_one ? topics : READS_ALL_TOPICS;
+    return topics == READS_NO_TOPICS                 ? ""
+           : topics != READS_ALL_TOPICS && names_one ? arena_strdup(arena, spec->topic)
+                                                     : NULL;
 }
 
 static void set_poll_scope(struct runner *p)
@@ -64,12 +67,7 @@ static void set_poll_scope(struct runner *p)
     } else {
         action_poll_scope(p->action, &scope);
     }
-    p->topics = scope.survey_id != 0 ? READS_ALL_TOPICS : p->topics;
-    if (p->topics != READS_ALL_TOPICS) {
-        const struct action_spec *spec = p->spec != NULL ? p->spec : &p->action->spec;
-        scope.only_topic =
-            p->topics == READS_NO_TOPICS ? "" : arena_strdup(&scope.arena, spec->topic);
-    }
+    scope.only_topic = arena_strdup_or_null(&scope.arena, p->only_topic);
     scope.services = (scope.parts & services_parts()) != 0 ? p->options->target.settings : NULL;
     scope.standard_apis = (scope.standard_apis && scope.history == NULL && scope.survey_id == 0) ||
                           p->options->target.standard_apis;
@@ -295,11 +293,9 @@ static void plan(struct runner *p, const struct model *m)
     bool was_surveying = p->action->plan.survey != NULL;
     if (p->spec == NULL) {
         action_on_snapshot(p->action, m);
-    } else if (p->topics == READS_NAMED_TOPIC && model_find_topic(m, p->spec->topic) == NULL) {
-        p->topics = READS_ALL_TOPICS;
-        set_poll_scope(p);
-        poll_set_hurried(p->session.poll, true);
-        poll_now(p->session.poll);
+    } else if (p->spec->ops->reads.topics == READS_NAMED_TOPIC &&
+               model_find_topic(m, p->spec->topic) == NULL &&
+               poll_read_all_topics(p->session.poll)) {
         return;
     } else if (open_action(p, m)) {
         poll_set_hurried(p->session.poll, true); /* The plan may need more data. */
@@ -308,6 +304,9 @@ static void plan(struct runner *p, const struct model *m)
         return;
     }
     set_poll_scope(p);
+    if (p->action->plan.survey != NULL) {
+        (void)poll_read_all_topics(p->session.poll);
+    }
     if (was_surveying ? m->survey_id != 0 : p->action->plan.survey != NULL) {
         /* A broker that is slow to answer the survey must not use up the time of the change. */
         session_set_deadline(&p->session,
@@ -543,7 +542,8 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
     const struct options *o = run->options;
     struct runner p = {.run = run, .options = o, .action = &run->action, .spec = spec};
     int status = RUN_ACTION_USAGE;
-    p.topics = choose_topics(spec);
+    LOCAL_ARENA(arena);
+    p.only_topic = choose_only_topic(spec, &arena);
     p.timeout_ms = o->timeout_ms + spec->extra_timeout_ms;
     memset(&run->action, 0, sizeof run->action);
     run->plan_printed = run->interrupted = false;

@@ -83,6 +83,7 @@ struct poll {
     bool on_demand;
     uint64_t hurried_round; /* The last poll before the hurried ones, or 0. */
     bool refresh_requested; /* poll_now() was called since the last poll began. */
+    bool reads_all_topics;  /* See poll_read_all_topics(). */
     bool is_refresh;        /* This poll was triggered by poll_now(). */
     bool metadata_retried;  /* Metadata was requested a second time in this poll. */
     int failed_rounds;      /* Consecutive polls in which no broker returned metadata. */

@@ -265,6 +265,20 @@ static void on_log_dirs(struct call *c, const void *response)
     poll_keep_error(c);
 }
 
+/* Names the partitions of the snapshot's topics. */
+static void name_partitions(struct call *c)
+{
+    struct describe_log_dirs_request *r = c->request;
+    r->topics.count = 0;
+    FOR_EACH(t, c->poll->draft->topics, c->poll->draft->topic_count) {
+        struct describe_log_dirs_request_topic *named = PUSH_ITEM(&c->arena, r->topics);
+        named->topic = wire_str(arena_strdup(&c->arena, t->name));
+        FOR_EACH(partition, t->partitions, t->partition_count) {
+            *PUSH_ITEM(&c->arena, named->partitions) = partition->partition;
+        }
+    }
+}
+
 void poll_request_log_dirs(struct poll *p)
 {
     bool due = is_due(p, &p->log_dirs_read_ms,
@@ -288,6 +302,9 @@ void poll_request_log_dirs(struct poll *p)
                 poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_log_dirs);
             struct describe_log_dirs_request *r = c->request;
             r->topics.count = -1; /* A null array requests all entries. */
+            if (poll_only_topic(p) != NULL) {
+                name_partitions(c);
+            }
             r->include_integrity = true;
             poll_call_send(c, 1);
         }

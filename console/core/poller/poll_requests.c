@@ -12,8 +12,6 @@
 #include "console/core/poller/poller_internal.h"
 #include "console/core/poller/responses/links.h"
 
-/* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
- * controller. */
 /* A request for one topic gets an error where a listing would leave that topic out. */
 static void apply_listed_topics(struct call *c, struct metadata_response response)
 {
@@ -26,6 +24,8 @@ static void apply_listed_topics(struct call *c, struct metadata_response respons
     apply_metadata(c->poll->draft, &response, clock_ms());
 }
 
+/* Handles the response that begins each poll: Metadata from a broker, or DescribeCluster from a
+ * controller. */
 static void on_metadata(struct call *c, const void *response)
 {
     struct poll *p = c->poll;
@@ -87,7 +87,7 @@ static void request_cluster(struct poll *p)
     }
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_METADATA, MODEL_CLUSTER, on_metadata);
     struct metadata_request *m = c->request;
-    const char *only = p->scope.only_topic;
+    const char *only = poll_only_topic(p);
     m->topics.count = only == NULL ? -1 : 0; /* A null array requests all topics. */
     if (only != NULL && only[0] != '\0') {
         PUSH_ITEM(&c->arena, m->topics)->name = wire_str(arena_strdup(&c->arena, only));

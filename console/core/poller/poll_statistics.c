@@ -123,6 +123,15 @@ static void forget_source(struct poll *p, struct statistics_source *s)
     *s = (struct statistics_source){.broker = s->broker};
 }
 
+void poll_statistics_restart(struct poll *p)
+{
+    FOR_EACH_MUTABLE(s, p->statistics.sources, p->statistics.source_count) {
+        if (!s->is_refused) {
+            forget_source(p, s);
+        }
+    }
+}
+
 static void on_failure(struct call *c, enum err error)
 {
     struct statistics_source *s = find_source(c->poll, c->broker);
@@ -338,6 +347,7 @@ static void request_page(struct poll *p, const struct statistics_source *s, int3
         poll_call_new(p, s->broker, WIRE_DESCRIBE_STATISTICS, MODEL_OFFSETS, on_statistics);
     struct describe_statistics_request *r = c->request;
     r->sections = sections;
+    r->only_topic = wire_str(arena_strdup_or_null(&c->arena, poll_only_topic(p)));
     if (p->statistics.samples != NULL) {
         r->recent_ms =
             (sections & STATISTICS_GROUPS) != 0 ? VALUE_SAMPLES_WINDOW_MS : RATES_RECENT_MS;

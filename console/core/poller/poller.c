@@ -902,6 +902,24 @@ void poll_set_hurried(struct poll *p, bool is_hurried)
     schedule(p);
 }
 
+bool poll_read_all_topics(struct poll *p)
+{
+    ASSERT(p->stage == STAGE_IDLE);
+    if (poll_only_topic(p) == NULL) {
+        return false;
+    }
+    p->reads_all_topics = true;
+    poll_statistics_restart(p);
+    poll_set_hurried(p, true);
+    poll_now(p);
+    return true;
+}
+
+const char *poll_only_topic(const struct poll *p)
+{
+    return p->reads_all_topics ? NULL : p->scope.only_topic;
+}
+
 void poll_on_demand(struct poll *p)
 {
     p->on_demand = true;

@@ -87,8 +87,8 @@ struct poll;
 struct poll_scope {
     unsigned parts;  /* The categories of data to fetch, with one bit per enum model_part_id. */
     bool everything; /* Sample all partitions and groups in every poll, whatever the load. */
-    /* NULL for all topics. Otherwise snapshots have only this topic, or none if it is "". The name
-     * is in `arena`. */
+    /* NULL for all topics. Otherwise snapshots have only this topic, or none if it is "", until
+     * poll_read_all_topics(). The name is in `arena`. */
     const char *only_topic;
     /* The partitions and groups that have priority: they do not wait for their turn. Without
      * MODEL_OFFSETS or `everything`, no other groups are sampled. */
@@ -183,6 +183,8 @@ void poll_now(struct poll *p);
  * interval and the rate limit. It is for a command that will go on as soon as it has seen enough.
  */
 void poll_set_hurried(struct poll *p, bool is_hurried);
+/* Ends the effect of scope.only_topic for good. If it had one, polls at once and returns true. */
+bool poll_read_all_topics(struct poll *p);
 /* Makes the first poll ask for the brokers' recent samples (model/backfill.h). Call it before that
  * poll. */
 void poll_read_recent_samples(struct poll *p);

@@ -26,6 +26,8 @@ bool poll_samples_only_named_groups(const struct poll *p);
 void poll_request_statistics(struct poll *p);
 void poll_request_controller_conditions(struct poll *p);
 void poll_statistics_confirm(struct poll *p);
+/* Makes the next poll read all statistics again. */
+void poll_statistics_restart(struct poll *p);
 /* Calls trends_update() at the end of a poll, the first time with the brokers' recent samples. */
 void poll_update_trends(struct poll *p, struct model *draft);
 void poll_statistics_free(struct statistics_poll *s);
@@ -75,6 +77,8 @@ void poll_review_healing(struct poll *p); /* Drops a report that is no longer re
 void poll_request_transactions(struct poll *p, enum stage stage);
 void poll_finish_transactions(struct poll *p);
 int64_t poll_partition_count(const struct poll *p);
+/* Returns scope.only_topic, or NULL after poll_read_all_topics(). */
+const char *poll_only_topic(const struct poll *p);
 
 /* Marks a category as failed in this poll, unless it has an error already. Copies `text`. */
 void poll_note_failure(struct poll *p, enum model_part_id part, const char *text);

@@ -237,5 +237,5 @@ const struct view_ops view_partitions = {
     .opens = "partition",
     /* Without a controller, the states of the partitions are out of date. */
     LISTING(.needs = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS, .shell_parts = 1u << MODEL_QUORUM,
-            .poll = poll_overrides, .print = print_partitions),
+            .polls_only_topic = true, .poll = poll_overrides, .print = print_partitions),
 };

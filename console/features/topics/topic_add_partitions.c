@@ -168,7 +168,6 @@ const struct action_ops action_topic_grow = {
     .data_size = sizeof(int32_t),
     .arguments = {action_spec_set_topic, set_total},
     .resolve = resolve,
-    .reads.topics = READS_NAMED_TOPIC,
     .plan = plan_partitions,
     .verify = verify,
     .outcome.state_label = "topic",

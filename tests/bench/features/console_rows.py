@@ -151,4 +151,21 @@ def changes(_has_kafka):
         yield Contest(f'{title}, on three nodes', 's', functools.partial(time_next, command, itertools.count()))
 
 
-ROWS = {row.__name__: row for row in (records, distance, changes)}
+def large(_has_kafka):
+    topics, partitions = 3000, 10
+    cluster = Cluster(1, NO_SYNC).start()
+    shell = Shell(cluster, cluster.bootstrap)
+    with cluster.broker(1).connect() as connection:
+        for names in itertools.batched((f'topic-{number}' for number in range(topics)), 100, strict=True):
+            connection.create_topics(names, partitions, 1)
+    shell.seconds('barnabas cluster check --wait --timeout 5m')
+    yield Contest(
+        f'Describe a topic among {topics * partitions:,} partitions',
+        's',
+        functools.partial(shell.seconds, 'barnabas topic describe topic-1'),
+        'kcat, which shows no offsets or sizes',
+        functools.partial(shell.seconds, 'kcat -L -t topic-1'),
+    )
+
+
+ROWS = {row.__name__: row for row in (records, distance, changes, large)}

@@ -1,5 +1,6 @@
-"""Tests that a change from the shell reads only the topic that it names, where that is enough."""
+"""Tests that a shell command reads only the topic that it names, where that is enough."""
 
+import json
 from unittest import mock
 
 import pytest
@@ -34,7 +35,6 @@ class NamedTopics(RecordsTest):
     def test_changes_of_one_topic(self):
         assert self.topics_read('topic', 'create', 'new', '1', '1') == {'new'}
         assert self.topics_read('topic', 'alter', 'new', 'segment.ms=86400000') == {'new'}
-        assert self.topics_read('topic', 'alter', 'new', '--partitions', '2', '--confirm', 'new') >= {'new'}
         assert self.topics_read('topic', 'create', 'new', status=1) == {'new'}
 
     def test_changes_without_a_topic(self):
@@ -43,6 +43,22 @@ class NamedTopics(RecordsTest):
     def test_pattern_reads_all(self):
         assert self.topics_read('topic', 'alter', 'pay*', 'segment.ms=86400000', '--dry-run') >= {'orders', 'payments'}
 
+    def test_survey_reads_all(self):
+        assert self.topics_read('topic', 'delete', 'orders', '--dry-run') >= {'orders', 'payments'}
+
     def test_misspelled_name_gets_a_suggestion(self):
-        self.topics_read('topic', 'delete', 'odrers', status=1)
-        assert 'did you mean orders?' in self.stderr
+        for verb, status in ('delete', 1), ('describe', 3):
+            self.topics_read('topic', verb, 'odrers', status=status)
+            assert 'did you mean orders?' in self.stderr
+
+    def test_description(self):
+        self.barnabas('topic', 'produce', 'orders', 'a', 'b')
+        (partition,) = json.loads(self.barnabas('topic', 'describe', 'orders', '--format', 'json'))
+        assert (partition['high_watermark'], partition['state']) == (2, 'ok')
+        assert partition['replicas'][0]['size_bytes'] > 0
+        assert self.topics_read('topic', 'describe', 'orders') == {'orders'}
+
+    def test_statistics_of_one_topic(self):
+        with self.servers.broker(1).connect() as connection:
+            response = connection.call('DescribeStatistics', 0, Sections=2, Cursor=b'', OnlyTopic='orders')
+        assert [topic['Name'] for topic in response['Topics']] == ['orders']

@@ -24,6 +24,7 @@ struct listing {
     bool polls_broker_settings;
     bool polls_restart_safety; /* Only on the screen. */
     bool shows_group_status;   /* A shell command samples until each group has one. */
+    bool polls_only_topic;     /* If a shell command names a topic, it needs no others. */
     bool works_without_brokers;
     void (*poll)(struct view_poll *p);
     /* Removes from `scope` what the view does not need of this snapshot. */

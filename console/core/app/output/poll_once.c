@@ -66,6 +66,11 @@ static bool has_group_changed_during_poll(const struct model *m)
 static void continue_or_stop(struct once *o)
 {
     enum { ANNOUNCE_AFTER_MS = 1000 };
+    /* If the command's only topic is missing, the error suggests a similar name. */
+    if (o->session.model->topic_count == 0 && poll_read_all_topics(o->session.poll)) {
+        session_set_deadline(&o->session, o->options->timeout_ms);
+        return;
+    }
     int64_t elapsed_ms = (int64_t)(uv_now(&o->session.loop) - o->began_ms);
     int64_t left_ms =
         o->duration_ms == NULL ? 0 : o->duration_ms(o->options, o->session.model) - elapsed_ms;

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "common/wire/topic_name.h"
 #include "console/base/clock.h"
 #include "console/core/app/interactive/recording_playback.h"
 #include "console/core/app/output/csv_output.h"
@@ -221,6 +222,10 @@ int print_view_run(const struct options *options)
     scope.parts |= listing_of(ops)->shell_parts;
     if (ops->object == &object_group) {
         poll_scope_add_group(&scope, target->group);
+    }
+    if (listing_of(ops)->polls_only_topic && target->topic != NULL && !options->list.watches &&
+        topic_name_valid(wire_str(target->topic), NULL)) {
+        scope.only_topic = arena_strdup(&scope.arena, target->topic);
     }
     if (ops->rows == &object_broker && options->sample_ms > 0) {
         scope.parts |= 1u << MODEL_OFFSETS; /* For Apache Kafka's estimated traffic. */
