@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(barnabas VERSION 0.13.0 LANGUAGES C)
+project(barnabas VERSION 0.14.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)

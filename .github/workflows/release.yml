@@ -1,4 +1,4 @@
-# Publishes a release for a tag such as v0.13.0. A manual run builds and tests the same files, and publishes nothing.
+# Publishes a release for a tag such as v0.14.0. A manual run builds and tests the same files, and publishes nothing.
 name: release
 
 on:
