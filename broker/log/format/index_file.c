@@ -9,6 +9,7 @@ enum {
     OFFSET_ENTRY_BYTES = 8,
     TIME_ENTRY_BYTES = 12,
     BLOCK_ENTRIES = 128,
+    GUESSED_BLOCKS_MAX = 5,
     INDEX_LIMIT_BYTES = 256 << 20,
     /* After this many invalid entries, a search starts at the beginning of the segment. */
     ENTRY_ATTEMPTS = 4
@@ -87,22 +88,52 @@ static bool read_time_entry(struct index_reader *reader, int64_t number, struct 
     return in.error == ERR_NONE;
 }
 
-/* Returns the number of entries up to `relative_offset`. Kafka's zero padding is not counted. */
-static int64_t count_offsets_up_to(struct index_reader *reader, int64_t relative_offset)
+/* These return an entry's key, or INT64_MAX if it is unreadable or Kafka's zero padding. */
+typedef int64_t key_fn(struct index_reader *reader, int64_t number);
+
+static int64_t read_offset_key(struct index_reader *reader, int64_t number)
 {
     struct index_offset entry;
-    return BISECT(i, reader->entry_count,
-                  read_offset_entry(reader, i, &entry) && (i == 0 || entry.relative_offset != 0) &&
-                      entry.relative_offset <= relative_offset);
+    return read_offset_entry(reader, number, &entry) && (number == 0 || entry.relative_offset != 0)
+               ? entry.relative_offset
+               : INT64_MAX;
 }
 
-/* Returns the number of entries before `timestamp_ms`, likewise. */
-static int64_t count_times_below(struct index_reader *reader, int64_t timestamp_ms)
+static int64_t read_time_key(struct index_reader *reader, int64_t number)
 {
     struct index_time entry;
-    return BISECT(i, reader->entry_count,
-                  read_time_entry(reader, i, &entry) && (i == 0 || entry.timestamp != 0) &&
-                      entry.timestamp < timestamp_ms);
+    return read_time_entry(reader, number, &entry) && (number == 0 || entry.timestamp != 0)
+               ? entry.timestamp
+               : INT64_MAX;
+}
+
+/* Returns the number of entries whose key is below `limit`. Keys usually grow evenly, so each block
+ * predicts the next one to read. That takes about three reads, where bisecting takes nine. */
+static int64_t count_keys_below(struct index_reader *reader, key_fn *read_key, int64_t limit)
+{
+    int64_t low = 0; /* The result is in [low, high]. */
+    int64_t high = reader->entry_count;
+    int64_t guess = high / 2;
+    for (int i = 0; i < GUESSED_BLOCKS_MAX && high - low > BLOCK_ENTRIES; i++) {
+        int64_t first = MAX(low, guess - guess % BLOCK_ENTRIES);
+        int64_t last = MIN(high, guess - guess % BLOCK_ENTRIES + BLOCK_ENTRIES) - 1;
+        int64_t first_key = read_key(reader, first);
+        int64_t last_key = read_key(reader, last);
+        if (first_key >= limit) {
+            high = first;
+        } else if (last_key < limit) {
+            low = last + 1;
+        } else {
+            low = first + 1;
+            high = last;
+        }
+        double span = (double)last_key - (double)first_key;
+        double next = span > 0 ? (double)first + ((double)limit - (double)first_key) / span *
+                                                     (double)(last - first)
+                               : -1;
+        guess = next >= (double)low && next < (double)high ? (int64_t)next : low + (high - low) / 2;
+    }
+    return low + BISECT(i, high - low, read_key(reader, low + i) < limit);
 }
 
 /* Returns true if a batch begins at the entry's position and ends at or below its offset. It ends
@@ -125,7 +156,8 @@ int64_t index_file_floor(struct index_search *search, int64_t offset)
 {
     struct index_reader reader;
     open_reader(&reader, search, ".index", OFFSET_ENTRY_BYTES);
-    int64_t count = count_offsets_up_to(&reader, offset - search->base_offset);
+    int64_t limit = MIN(offset - search->base_offset, INT32_MAX) + 1;
+    int64_t count = count_keys_below(&reader, read_offset_key, limit);
     int64_t position = 0;
     struct index_offset entry;
     for (int64_t i = count - 1; i >= 0 && i >= count - ENTRY_ATTEMPTS; i--) {
@@ -179,7 +211,7 @@ int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
     struct index_reader reader;
     struct index_time entry;
     open_reader(&reader, search, ".timeindex", TIME_ENTRY_BYTES);
-    int64_t count = count_times_below(&reader, timestamp_ms);
+    int64_t count = count_keys_below(&reader, read_time_key, timestamp_ms);
     bool has_entry = count > 0 && read_time_entry(&reader, count - 1, &entry);
     env_file_unref(reader.file);
     if (!time_block_is_ordered(search, &reader)) {

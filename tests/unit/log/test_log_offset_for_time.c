@@ -308,6 +308,31 @@ static void test_long_time_index_is_bisected(void **state)
     fixture_free(fx);
 }
 
+/* Bursts and pauses make the search guess the wrong blocks. It must still start near the batch. */
+static void test_uneven_timestamps(void **state)
+{
+    (void)state;
+    enum { COUNT = 3000 };
+    static int64_t times[COUNT];
+    struct log_fixture *fx = fixture_new(9);
+    fx->config.segment_bytes = 1 << 20;
+    fx->config.index_interval_bytes = 1;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < COUNT; i++) {
+        times[i] = i == 0 ? 1000 : times[i - 1] + (i % 700 < 3 ? 1000000 : i / 300 % 3 * 50 + 1);
+        assert_int_equal(fixture_append_at(fx, 1, 320, -1, times[i]), 0);
+    }
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
+    assert_true(fx->log->segments[0]->flushed && fx->log->segments[0]->end_offset > COUNT / 2);
+    for (int i = 0; i < COUNT; i++) {
+        uint64_t reads = sim_disk_segment_reads(fx->node);
+        assert_int_equal(look_up(fx, times[i], INT64_MAX), i);
+        assert_in_range(sim_disk_segment_reads(fx->node) - reads, 1, 3);
+    }
+    assert_int_equal(fx->dir->damage_stats.rebuilt_files, 0);
+    fixture_free(fx);
+}
+
 /* The index is read in blocks of 128 entries. */
 static void test_damage_where_index_blocks_meet(void **state)
 {
@@ -339,6 +364,7 @@ TEST_MAIN()
         cmocka_unit_test(test_nothing_between_start_and_end),
         cmocka_unit_test(test_short_time_index),
         cmocka_unit_test(test_long_time_index_is_bisected),
+        cmocka_unit_test(test_uneven_timestamps),
         cmocka_unit_test(test_damage_where_index_blocks_meet),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
