@@ -9,7 +9,7 @@
 - cloud-disk (1 node): 16 kB batches go to 300 partitions, at 10, then 30, then 50 MB/s. The device has a latency of 1
   ms, and admits 3,000 requests/s and 125 MB/s.
 - cloud-bandwidth (1 node): 16 kB batches go at full speed to 16, and to 300, partitions on the same device. The figure is
-  the acknowledged bytes as a share of its bandwidth. For Kafka, the time includes the write-back of those bytes.
+  the acknowledged bytes as a share of its bandwidth. Kafka's bytes are written back all the time, and count once they are.
 - write-cpu (3 nodes): 300 producers send one 100 B record per request to 96 partitions. Then 300 groups commit four
   offsets per request.
 - fetch-cpu (1 node): 200 consumers each follow four of 32 partitions, which receive 2,000 records/s.
@@ -21,6 +21,7 @@ and the congestion control is the host's. A modelled disk takes requests of at m
 data in $TMPDIR, use three network threads, and sum the times of the nodes. If a producer falls behind its rate, the
 delay counts as latency.
 """
+import concurrent.futures
 import functools
 import statistics
 import time
@@ -118,7 +119,11 @@ def cloud_bandwidth(system, runs):
         bed.run(2, load)
         disk.write_back()
         began_s = time.monotonic()
-        result = bed.run(7, load)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            run = pool.submit(bed.run, 7, load)
+            while bed.is_kafka and not run.done():
+                disk.write_back()
+            result = run.result()
         disk.write_back()
         share = result.bytes / (time.monotonic() - began_s) / (mb_per_s * 1e6)
         bed.set_disk_limits()
