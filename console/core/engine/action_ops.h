@@ -331,6 +331,9 @@ bool action_has_target_replicas(const struct model_partition *p, struct action_b
  * is a replica, moved to the end. */
 struct action_brokers action_reordered(struct action_plan *plan, struct action_brokers order,
                                        int32_t first, int32_t last);
+/* Writes the error message for a topic that was not found, with a similar name if there is one. */
+void action_set_missing_topic_error(const struct model *m, const char *topic,
+                                    struct err_text *text);
 /* Writes the error message for a consumer group that was not found. The message distinguishes a
  * group that does not exist from a ListGroups failure on some broker. */
 void action_set_missing_group_error(const struct model *m, const char *group,

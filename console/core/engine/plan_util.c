@@ -161,14 +161,20 @@ struct action_brokers action_reordered(struct action_plan *plan, struct action_b
     return (struct action_brokers){ids, count};
 }
 
+void action_set_missing_topic_error(const struct model *m, const char *topic, struct err_text *text)
+{
+    err_set(text, "topic %.249s does not exist%s%s", topic,
+            model_may_hide_names(&m->security) ? ", or ACLs hide it from this user" : "",
+            name_match_suggest_topic(m, topic, TEXT_BUFFER));
+}
+
 const struct model_topic *action_find_topic(struct action_plan *plan,
                                             const struct action_spec *spec, const struct model *m,
                                             struct err_text *text)
 {
     const struct model_topic *t = model_find_topic(m, spec->topic);
     if (t == NULL) {
-        err_set(text, "topic %.249s does not exist%s", spec->topic,
-                name_match_suggest_topic(m, spec->topic, TEXT_BUFFER));
+        action_set_missing_topic_error(m, spec->topic, text);
     } else {
         text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, TEXT_BUFFER), t->partition_count);
     }

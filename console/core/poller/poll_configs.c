@@ -265,7 +265,7 @@ static void on_log_dirs(struct call *c, const void *response)
     poll_keep_error(c);
 }
 
-/* Names the partitions of the snapshot's topics. */
+/* Limits the request to the partitions that the snapshot has. */
 static void name_partitions(struct call *c)
 {
     struct describe_log_dirs_request *r = c->request;

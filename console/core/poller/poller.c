@@ -909,6 +909,7 @@ bool poll_read_all_topics(struct poll *p)
         return false;
     }
     p->reads_all_topics = true;
+    p->configs_read_ms = p->log_dirs_read_ms = 0;
     poll_statistics_restart(p);
     poll_set_hurried(p, true);
     poll_now(p);

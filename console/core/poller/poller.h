@@ -183,7 +183,8 @@ void poll_now(struct poll *p);
  * interval and the rate limit. It is for a command that will go on as soon as it has seen enough.
  */
 void poll_set_hurried(struct poll *p, bool is_hurried);
-/* Ends the effect of scope.only_topic for good. If it had one, polls at once and returns true. */
+/* Makes all later polls ignore scope.only_topic, and starts one at once. Returns false, and does
+ * nothing, if the last poll has read all topics. Call it only between polls. */
 bool poll_read_all_topics(struct poll *p);
 /* Makes the first poll ask for the brokers' recent samples (model/backfill.h). Call it before that
  * poll. */

@@ -369,9 +369,11 @@ static const char *name_resource(struct planner *pl, int *count, struct err_text
         *count += selects_topic(spec, &pl->model->topics[i]);
     }
     if (*count == 0 && !spec->undo) {
-        return ERR_FAIL(text, NULL,
-                        has_pattern(spec) ? "no topic matches %s" : "topic %s does not exist",
-                        spec->topic);
+        if (has_pattern(spec)) {
+            return ERR_FAIL(text, NULL, "no topic matches %s", spec->topic);
+        }
+        action_set_missing_topic_error(pl->model, spec->topic, text);
+        return NULL;
     }
     if (*count > POLL_MAX_TOPIC_SETTINGS) {
         return ERR_FAIL(text, NULL, "%d topics match %s; use a pattern that matches at most %d",

@@ -47,8 +47,8 @@ class NamedTopics(RecordsTest):
         assert self.topics_read('topic', 'delete', 'orders', '--dry-run') >= {'orders', 'payments'}
 
     def test_misspelled_name_gets_a_suggestion(self):
-        for verb, status in ('delete', 1), ('describe', 3):
-            self.topics_read('topic', verb, 'odrers', status=status)
+        for line, status in ('delete odrers', 1), ('alter odrers segment.ms=1d', 1), ('describe odrers', 3):
+            self.topics_read('topic', *line.split(), status=status)
             assert 'did you mean orders?' in self.stderr
 
     def test_description(self):
@@ -62,3 +62,15 @@ class NamedTopics(RecordsTest):
         with self.servers.broker(1).connect() as connection:
             response = connection.call('DescribeStatistics', 0, Sections=2, Cursor=b'', OnlyTopic='orders')
         assert [topic['Name'] for topic in response['Topics']] == ['orders']
+
+
+class HiddenTopic(RecordsTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.servers = Cluster(1, AUTHORIZER, 'allow.everyone.if.no.acl.found=true').start()
+
+    def test_hidden_topic(self):
+        self.create()
+        self.barnabas('acl', 'create', 'billing', 'describe', f'topic:{self.topic}', 'cluster', '--confirm', 'cluster')
+        self.barnabas('topic', 'delete', self.topic, '--confirm', self.topic, status=1)
+        assert 'does not exist, or ACLs hide it from this user' in self.stderr
