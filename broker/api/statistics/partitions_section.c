@@ -158,7 +158,7 @@ static bool is_requested(const struct statistics_call *call, const struct replic
 {
     const struct describe_statistics_request *body = call->request->body;
     return !replica_is_deleted(replica) &&
-           (body->only_topic.size < 0 || wire_str_is(body->only_topic, replica_topic(replica)));
+           (body->only_topic.size == 0 || wire_str_is(body->only_topic, replica_topic(replica)));
 }
 
 bool statistics_step_partitions(struct statistics_call *call)

@@ -19,9 +19,9 @@ request describe_statistics_request versions 0 flexible 0- key 20001
   # If positive, the response also has the fields that are marked "Recent", as far back as this and the broker's memory
   # reach. Their `samples` are encoded as in common/wire/value_samples.h, and their times are values of uptime_ms.
   recent_ms int32 0- tag 12720 0-
-  # Limits section 2 to this topic. Release 0.13.0 ignores it. The cursor still passes the changes of other
-  # topics, so start with an empty cursor after changing this field.
-  only_topic string 0- null 0- tag 12800 0- default null
+  # Unless it is empty, limits section 2 to this topic. Release 0.13.0 ignores it. The cursor still passes the
+  # changes of other topics, so start with an empty cursor after changing this field.
+  only_topic string 0- tag 12800 0-
 response describe_statistics_response versions 0 flexible 0- key 20001
   struct client_counters  # The bytes are those of whole requests and responses.
     requests int64 0-

@@ -347,7 +347,7 @@ static void request_page(struct poll *p, const struct statistics_source *s, int3
         poll_call_new(p, s->broker, WIRE_DESCRIBE_STATISTICS, MODEL_OFFSETS, on_statistics);
     struct describe_statistics_request *r = c->request;
     r->sections = sections;
-    r->only_topic = wire_str(arena_strdup_or_null(&c->arena, poll_only_topic(p)));
+    r->only_topic = wire_str(arena_strdup(&c->arena, text_or(poll_only_topic(p), "")));
     if (p->statistics.samples != NULL) {
         r->recent_ms =
             (sections & STATISTICS_GROUPS) != 0 ? VALUE_SAMPLES_WINDOW_MS : RATES_RECENT_MS;
