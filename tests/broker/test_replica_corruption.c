@@ -12,7 +12,7 @@
 #include "tests/support/replica_access.h"
 #include "tests/support/test_main.h"
 
-enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_BODY = 70 };
+enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_EPOCH = 13, IN_BODY = 70 };
 
 /* Also releases the journals' entries, whose replay would undo the damage that a test makes. */
 static void await_checkpoints(struct three_brokers *t)
@@ -1417,7 +1417,6 @@ static void test_copy_without_spare_replica(void **state)
 static void test_unknown_epoch_is_not_guessed(void **state)
 {
     (void)state;
-    enum { IN_EPOCH = 13 };
     for (int32_t replicas = 1; replicas <= 2; replicas++) {
         struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
         brokers_create_topic(t, "t");
@@ -1440,6 +1439,53 @@ static void test_unknown_epoch_is_not_guessed(void **state)
         assert_int_equal(brokers_read(t, replicas, "t", 0), RECORDS + 3);
         three_brokers_free(t);
     }
+}
+
+/* Both replicas have lost the first batch of an epoch, and the leader its epochs too. It therefore
+ * skips that batch in the previous epoch, which the follower knows to be wrong. */
+static void test_follower_takes_skip_with_guessed_epoch(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int64_t first_epoch_bytes = log_bytes(replica_log(brokers_replica(t, 1, "t")));
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", 3);
+    await_checkpoints(t);
+    brokers_kill(t, 2);
+    brokers_run(t, 15000);
+    brokers_kill(t, 1);
+    flip_segment_bit(t, 1, "t", first_epoch_bytes + IN_EPOCH);
+    flip_segment_bit(t, 1, "t", first_epoch_bytes + IN_BODY);
+    flip_segment_bit(t, 2, "t", first_epoch_bytes + IN_BODY);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint");
+    sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint.tmp");
+    sim_disk_remove(node, "/data/b/.barnabas-commits");
+    brokers_start(t, 1);
+    brokers_run(t, 15000);
+    brokers_start(t, 2);
+    brokers_await_isr(t, 1, "t", 2);
+    struct log *leader = replica_log(brokers_replica(t, 1, "t"));
+    struct log *follower = replica_log(brokers_replica(t, 2, "t"));
+    log_check_segment(follower, 0);
+    brokers_run(t, 6000);
+    check_only_damage(t, 2, RECORDS, LOG_DAMAGE_NO_COPY);
+    enum err result = ERR_TIMEOUT;
+    log_skip_damage(leader, RECORDS, RECORDS + 1, on_skipped, &result);
+    brokers_run(t, 6000);
+    assert_int_equal(result, ERR_NONE);
+    assert_true(log_epoch_at(leader, RECORDS) < log_epoch_at(follower, RECORDS));
+    assert_int_equal(log_damage_count(follower), 0);
+    int64_t found = stats_of(t, 2).found;
+    log_check_segment(follower, 0);
+    brokers_kill(t, 1);
+    brokers_run(t, 15000);
+    assert_int_equal(stats_of(t, 2).found, found);
+    assert_int_equal(brokers_read(t, 2, "t", 0), RECORDS + 2);
+    three_brokers_free(t);
 }
 
 TEST_MAIN()
@@ -1474,6 +1520,7 @@ TEST_MAIN()
         cmocka_unit_test(test_complete_replica_takes_over),
         cmocka_unit_test(test_damaged_leader_causes_no_truncation),
         cmocka_unit_test(test_unknown_epoch_is_not_guessed),
+        cmocka_unit_test(test_follower_takes_skip_with_guessed_epoch),
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
         cmocka_unit_test(test_unexplained_gap_waits_for_a_silent_replica),
         cmocka_unit_test(test_sole_replica_takes_unexplained_gap_for_compaction),

@@ -116,6 +116,12 @@ void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t 
  * has deleted. Its batches are used only if they fill the range exactly, which rules that out. */
 void log_repair_exactly(struct log *log, int64_t offset, const uint8_t *records, size_t size,
                         log_repair_done *done, void *ctx);
+/* Prepares the leader's `records` for log_repair: the batches that replace a skipped range get this
+ * log's leader epoch, if theirs is lower. Another replica's may belong to a diverged log.
+ *
+ * Suppose that epoch 2 begins at offset 27, which is damaged on every replica. A leader that has
+ * rebuilt its epochs skips that offset in epoch 1, and this log would refuse the batch for ever. */
+void log_adopt_skipped_batches(const struct log *log, uint8_t *records, size_t size);
 /* Repairs the range that contains `offset` from its own bytes. That is possible if they have become
  * readable again, or if only the header fields outside the CRC are wrong.
  * Further error: ERR_CORRUPT if it is not possible. */

@@ -250,6 +250,20 @@ void patch_for_skip(struct patch *patch, const struct log_damage *range,
     patch_add_empty_batches(patch, epochs);
 }
 
+void log_adopt_skipped_batches(const struct log *log, uint8_t *records, size_t size)
+{
+    struct batch batch;
+    for (size_t at = 0; batch_parse(records + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        bool is_from_skip = batch.max_timestamp == -1 &&
+                            (batch.records_count == 0 || (batch.attributes & BATCH_CONTROL) != 0);
+        int32_t epoch = epochs_at(&log->epochs, batch.base_offset);
+        if (is_from_skip && batch.partition_leader_epoch < epoch) {
+            batch_set_leader_epoch(records + at, epoch);
+        }
+    }
+}
+
 static void add_rest(struct placement *placement, const struct damage_entry *entry,
                      int64_t first_offset, int64_t next_offset, int64_t position, int64_t size)
 {

@@ -449,6 +449,19 @@ static void note_refusal(struct repair *repair, const struct fetch_response_part
     }
 }
 
+static void repair_from_response(struct repair *repair, const struct fetch_response_partition *part,
+                                 bool may_mix)
+{
+    struct log *log = repair->replica->log;
+    LOCAL_BYTES(records);
+    bytes_append(&records, part->records.data, size_before_divergence(repair, part));
+    if (repair->call.broker_id == repair->replica->leader_id) {
+        log_adopt_skipped_batches(log, records.data, records.size);
+    }
+    (may_mix ? log_repair : log_repair_exactly)(log, repair->offset, records.data, records.size,
+                                                on_repaired, repair);
+}
+
 static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct repair *repair = CONTAINER_OF(call, struct repair, call);
@@ -477,8 +490,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         if (!is_behind && part->records.size > 0) {
             repair->unanswered = true; /* Its batches may fit once it has compacted them. */
             repair->has_outdated_source = true;
-            log_repair_exactly(repair->replica->log, repair->offset, part->records.data,
-                               size_before_divergence(repair, part), on_repaired, repair);
+            repair_from_response(repair, part, false);
             return;
         }
         if (is_behind) {
@@ -496,9 +508,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         if (repair->replica->remote != NULL) {
             log_adopt_mapped_offset(repair->replica->log, repair->offset, part->clean_offset);
         }
-        (is_saved ? log_repair
-                  : log_repair_exactly)(repair->replica->log, repair->offset, part->records.data,
-                                        size_before_divergence(repair, part), on_repaired, repair);
+        repair_from_response(repair, part, is_saved);
         return;
     } else {
         note_refusal(repair, part);
