@@ -69,7 +69,7 @@ class StoredNode(Broker):
 
     def console_command(self, line, is_online=True):
         connection = ['-b', self.address, '--timeout', '60'] if is_online else []
-        return [BARNABAS, *connection, *shlex.split(line)]
+        return self.on_host([BARNABAS, *connection, *shlex.split(line)])
 
     def run(self, line, is_online=True, data=''):
         """Returns the output of a console command, which must succeed."""

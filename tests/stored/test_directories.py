@@ -80,12 +80,7 @@ def check_shared_change(node):
     assert node.config(2, 'altered')['max.message.bytes'] == '11111'
 
 
-def check_past(archive, folder):
-    """A broker forgets after eight days, so this node starts 50 minutes after the archive was written."""
-    unpack(archive, folder)
-    node = StoredNode(folder, prefix='old/', own_clock=True)
-    node.clock.set_offset((folder / 'contents.json').stat().st_mtime + 3000 - time.time())
-    node.start()
+def check_past(node):
     check_offsets(node)
     topic = node.rows('topic describe --flow plain')['past']
     assert topic['total_records'] == 12
@@ -115,7 +110,17 @@ CHECKS = {
     'mute': check_mute,
     'shared change': check_shared_change,
     'backup': check_backup,
+    'past': check_past,
 }
+EXPIRING = {'note', 'mute', 'shared change', 'past'}  # No setting keeps these for more than 90 days.
+
+
+def start_soon_after_writing(archive, folder):
+    """The clocks of the node and of its console show 50 minutes after the archive was written."""
+    unpack(archive, folder)
+    node = StoredNode(folder, prefix='old/', own_clock=True)
+    node.clock.set_offset((folder / 'contents.json').stat().st_mtime + 3000 - time.time())
+    return node.start()
 
 
 @pytest.mark.parametrize(
@@ -128,7 +133,9 @@ def test_a_directory_opens_whole(archive, tmp_path):
     assert 'is malformed' not in node.log()
     node.kill9()  # The second start reads what the first has converted.
     node.start()
-    for name in sorted({'journal', *contents} - {'past'}):
+    for name in sorted({'journal', *contents} - EXPIRING):
         CHECKS[name](node)
-    if 'past' in contents:
-        check_past(archive, tmp_path / 'past')
+    if expiring := EXPIRING.intersection(contents):
+        node = start_soon_after_writing(archive, tmp_path / 'soon')
+        for name in sorted(expiring):
+            CHECKS[name](node)

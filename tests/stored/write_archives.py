@@ -145,7 +145,7 @@ def write_directory(folder, crashes):
         drop_unsynced_batches(folder / f'data/recent-0/{0:020}.log')
     else:
         assert node.stop() == 0
-    (folder / 'contents.json').write_text(json.dumps([*CHECKS, 'past']))
+    (folder / 'contents.json').write_text(json.dumps([*CHECKS]))
 
 
 def interrupt_copy(node, target):
