@@ -126,7 +126,7 @@ selected_slow_tests() {
 
 run_ci() {
     step tests/lint/new_files.py || finish
-    step select_slow_tests && step build asan && step build release installed_files sim unit_test_programs || finish
+    step select_slow_tests && step build asan && step build release installed_files sim {unit_,}test_programs || finish
     # The cases marked SLOW_TEST and the long scenarios would take half of the budget under sanitizers, so only the release build runs them.
     local scenarios='^sim_(disaster|old_disks|undelete|hung_disk|producer_expiry|growth|disk_loss|revert|copy|full_disks|link_faults|healing|full_follower)$'
     BARNABAS_QUICK=1 step run_ctest asan -LE exhaustive -E "$scenarios"
