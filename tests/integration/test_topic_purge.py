@@ -112,6 +112,8 @@ class Purge(unittest.TestCase):
         c.until('the audit line', lambda: 'audit: the controller ended the hold of deleted topic orders' in c.broker(1).log())
         self.assertIn('was lowered', c.broker(1).log())
         self.assertIn('--unheld', c.run('topic purge orders --confirm orders', 1))
+        c.run('topic create orders 1 1')
+        self.assertIn('but loses its notes', ' '.join(c.run('topic purge orders --unheld --dry-run').split()))
         c.run('topic purge orders --confirm orders --unheld')
         self.assertEqual(self.search(), '')
         c.until('the audit line', lambda: 'finished the purge of topic orders' in c.broker(1).log())

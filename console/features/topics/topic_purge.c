@@ -102,7 +102,8 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
             add_deleted(plan, t);
         }
     }
-    if (plan->row_count == 0 && ((const struct purge *)spec->data)->purges_unheld) {
+    bool is_unheld = plan->row_count == 0 && ((const struct purge *)spec->data)->purges_unheld;
+    if (is_unheld) {
         struct uuid id;
         action_resource_row(plan, spec->topic, "whatever the brokers have left of it", NULL)
             ->topic_id = uuid_parse(spec->topic, &id) ? id : uuid_zero();
@@ -119,7 +120,10 @@ static bool plan_purge(struct action_plan *plan, const struct action_spec *spec,
                                 : "see `barnabas topic list --deleted`");
     }
     if (is_live) {
-        PLAN_NOTE(plan, "The existing topic of this name keeps its records.");
+        PLAN_NOTE(plan, "The existing topic of this name keeps its records%s.",
+                  is_unheld ? ", but loses its notes, mutes and shared changes, because the "
+                              "cluster cannot tell them from the deleted topic's"
+                            : "");
     }
     PLAN_NOTE(plan, "The deleted topic's own files, remote segments and restore points will be "
                     "erased permanently.");
