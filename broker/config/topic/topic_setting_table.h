@@ -147,7 +147,8 @@ enum { TOPIC_CREATE_TIME, TOPIC_LOG_APPEND_TIME };
     X(INT, min_insync_replicas, "min.insync.replicas", "1", RANGE(1, INT32_MAX, ""),               \
       SYNONYMS("min.insync.replicas"),                                                             \
       DOC("The minimum number of in-sync replicas that a partition must have to accept a write "   \
-          "with acks=1 or acks=all."))                                                             \
+          "with acks=1 or acks=all. If this is not set anywhere, a new topic with three or more "  \
+          "replicas gets a minimum of 2."))                                                        \
     NO_FIELD(STRING, "mirror.source", NULL, ANY_VALUE,                                             \
              FLAGS(SETTING_BARNABAS_ONLY | SETTING_UNLISTED),                                      \
              DOC("The cluster and the topic that `barnabas mirror run` copies to this topic. The " \
