@@ -146,8 +146,8 @@ static void choose_source(struct catalog *c)
     }
     if (c->clusters.count == 0) {
         err_set(&c->error,
-                "the key prefix '%s' has no backup; give --source the lost cluster's exact "
-                "rsm.config.key.prefix",
+                "the key prefix '%s' has no backup in this cluster's bucket or directory; give "
+                "--source the lost cluster's exact rsm.config.key.prefix, or '' if it had none",
                 c->key_prefix);
     } else if (count != 1) {
         err_set(&c->error, "give --source-cluster one of these ids:%s", choices + 1);
