@@ -694,7 +694,7 @@ find_formatted() {
         [ "$(stored "$dir" version)" = 0 ] || continue
         refuse "$dir has the data of a Kafka broker that used ZooKeeper, which this image cannot open. Nothing was changed." \
             "To start empty, $(is_mounted "$dir" && echo 'mount a new volume' || echo 'run docker compose up --renew-anon-volumes')." \
-            "To keep the records, start the former image again, and copy them to a new broker: see common/docs/mirror.md"
+            "To keep the records, start the former image again, and copy them to a new broker: see mirror.md"
     done
 }
 

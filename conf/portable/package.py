@@ -109,7 +109,8 @@ def make_tree(build, staging, architecture, version):
     packages = tree.add_bill_of_materials(version)
     copy(HERE / 'install', tree.root / 'libexec/barnabasd/install')
     for name in 'README.md', 'CHANGELOG.md', 'LICENSE':
-        (tree.root / name).write_bytes((HERE.parents[1] / name).read_bytes().replace(b'](common/docs/', b'](share/doc/barnabas/'))
+        text = (HERE.parents[1] / name).read_bytes().replace(b'](common/docs/', b'](share/doc/barnabas/')
+        (tree.root / name).write_bytes(re.sub(rb'\[([^]]+)]\(((?:tests|\.github)/[^)#]+)[^)]*\)', rb'\1 (`\2` in the sources)', text))
     (tree.root / 'VERSION').write_text(version + '\n')
     run('chmod', '-R', 'u+w,go=rX,a-s', tree.root)
     return tree.root, packages

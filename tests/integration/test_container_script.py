@@ -172,7 +172,7 @@ def test_refusal_names_what_to_change(variables, words):
 
 @root
 @pytest.mark.parametrize('target, files, words', [
-    ('/kafka', {'kafka-logs-3f2a/meta.properties': meta_properties(version=0)}, 'common/docs/mirror.md'),
+    ('/kafka', {'kafka-logs-3f2a/meta.properties': meta_properties(version=0)}, 'see mirror.md'),
     ('/bitnami/kafka', {'data/meta.properties': meta_properties(version=0)}, 'used ZooKeeper'),
     ('/kafka', {'kafka-logs-a/meta.properties': meta_properties(), 'kafka-logs-b/meta.properties': meta_properties()}, 'set KAFKA_LOG_DIRS'),
     ('/var/lib/kafka/data', {'data/meta.properties': meta_properties()}, '/var/lib/kafka/data/data has data: set KAFKA_LOG_DIRS'),
