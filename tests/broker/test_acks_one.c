@@ -259,6 +259,29 @@ static void a_slow_follower_rejoins_an_isr_that_needs_it(void **state UNUSED)
     finish(&f);
 }
 
+/* The follower's log hangs for `late_ms` longer than all nodes pause. */
+static int32_t isr_count_after_pause(int64_t late_ms)
+{
+    enum { PAUSE_MS = 15000 };
+    struct fixture f = start("2");
+    hang_log(&f, f.followers[0], PAUSE_MS + late_ms);
+    (void)raw_conn_send(f.conn, WIRE_PRODUCE, VERSION, new_write(&f, 60000));
+    brokers_run(f.cluster, 100);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        sim_node_stall(brokers_get(f.cluster, id)->node, PAUSE_MS * INT64_C(1000));
+    }
+    brokers_run(f.cluster, PAUSE_MS + 10000);
+    int32_t count = replica_isr_count(leader_of(&f));
+    finish(&f);
+    return count;
+}
+
+static void the_pause_of_a_leader_does_not_count_against_a_follower(void **state UNUSED)
+{
+    assert_int_equal(isr_count_after_pause(2500), THREE_BROKERS);
+    assert_int_equal(isr_count_after_pause(4500), 2);
+}
+
 static void the_last_follower_is_not_removed_for_slowness(void **state UNUSED)
 {
     struct fixture f = start("1");
@@ -294,6 +317,7 @@ TEST_MAIN()
         cmocka_unit_test(a_slow_follower_holds_up_one_write_and_rejoins_when_it_keeps_up),
         cmocka_unit_test(a_slow_follower_rejoins_after_a_restart),
         cmocka_unit_test(a_slow_follower_rejoins_an_isr_that_needs_it),
+        cmocka_unit_test(the_pause_of_a_leader_does_not_count_against_a_follower),
         cmocka_unit_test(the_last_follower_is_not_removed_for_slowness),
         cmocka_unit_test(a_follower_that_holds_up_no_write_stays),
     };

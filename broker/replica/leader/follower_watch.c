@@ -18,7 +18,9 @@ static void on_timer(struct env_timer *timer)
     struct replica_manager *manager =
         CONTAINER_OF(timer, struct replica_manager, follower_watch.timer);
     struct follower_watch *watch = &manager->follower_watch;
-    watch->was_stalled = env_now_ms(manager->env) > watch->due_ms + LATE_MS;
+    if (env_now_ms(manager->env) > watch->due_ms + LATE_MS) {
+        watch->resumed_ms = env_now_ms(manager->env);
+    }
     LIST_FOREACH_ENTRY(replica, &watch->replicas, struct replica, lag_node) {
         bool may_be_full = full_followers_check(replica);
         bool may_be_slow = slow_follower_removal_check(replica);

@@ -13,8 +13,8 @@ struct follower_watch {
     struct list space_queries; /* At most one request in flight for each broker. */
     struct env_timer timer;
     int64_t due_ms;
-    /* This check is late, so the followers' fetches may still wait in this broker's sockets. */
-    bool was_stalled;
+    /* The time of the last late check. This broker was paused before it, and served no fetch. */
+    int64_t resumed_ms;
     struct logger_limit warning;
 };
 

@@ -12,6 +12,7 @@
  * - The probation ends if the ISR lacks that many prompt members, or if the follower restarts.
  * - The follower keeps up only while it is outside the ISR. Each removal doubles its probation.
  * - All followers are slow: none leaves, because the writes would wait just as long.
+ * - The leader was paused. Every follower then seems late, so each gets the whole timeout again.
  * - A handover is requested. It removes slow followers itself, and knows which of the others a
  *   reassignment is about to delete.
  * - A new leader has to detect the slow follower again.
@@ -50,6 +51,12 @@ static bool is_awaited(const struct replica *replica, const struct follower *fol
 {
     return follower->end < replica->awaited_offset &&
            follower_limits_high_watermark(replica, follower);
+}
+
+static bool has_just_resumed(const struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    return env_now_ms(manager->env) - manager->follower_watch.resumed_ms < lag_limit_ms(replica);
 }
 
 static bool holds_up_writes(const struct replica *replica, const struct follower *follower)
@@ -105,8 +112,7 @@ bool slow_follower_removal_check(struct replica *replica)
     FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
         if (is_awaited(replica, follower)) {
             is_any_awaited = true;
-            if (!replica->manager->follower_watch.was_stalled &&
-                holds_up_writes(replica, follower)) {
+            if (!has_just_resumed(replica) && holds_up_writes(replica, follower)) {
                 stop_waiting_for(replica, follower);
             }
         }
