@@ -117,12 +117,16 @@ static enum err plain_step(struct decompressor *d, struct bytes *out)
     return ERR_NONE;
 }
 
+static uint32_t load_le32(const uint8_t *at)
+{
+    return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
+}
+
 /* Compares the CRC and the size that end a member with its output (RFC 1952, 2.3.1). */
 static bool gzip_trailer_matches(const struct decompressor *d)
 {
-    uint32_t trailer[2];
-    memcpy(trailer, d->in.at - sizeof trailer, sizeof trailer);
-    return le32toh(trailer[0]) == d->gzip_crc && le32toh(trailer[1]) == (uint32_t)d->gzip.total_out;
+    return load_le32(d->in.at - 8) == d->gzip_crc &&
+           load_le32(d->in.at - 4) == (uint32_t)d->gzip.total_out;
 }
 
 /* Java consumers use zlib, so a faster library could accept data that they cannot read. ISA-L
