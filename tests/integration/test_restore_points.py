@@ -71,7 +71,7 @@ class RestorePoints(unittest.TestCase):
                 'backup.md', 'Going back in time', 2, {'14:30': before}):
             self.cluster.command(*words[1:], '--timeout', '30')
         self.assertEqual(self.cluster.read('orders-before'), records)
-        again = 'backup restore orders --as orders-before --dry-run --at '
+        again = 'backup restore orders --as orders-before --no-groups --dry-run --at '
         self.assertIn('requested earlier', self.command(again + before))
         self.assertIn('choose another name', self.command(again + now(), 1))
 
