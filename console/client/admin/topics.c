@@ -104,7 +104,9 @@ static void read_creation(struct admin_result *result, UNUSED struct arena *aren
 {
     struct admin_creation *creation = (struct admin_creation *)result;
     const struct create_topics_response *from = result->response;
-    if (admin_entry_at(result, 0).code == KAFKA_NONE) {
+    int16_t code = admin_entry_at(result, 0).code;
+    creation->exists = code == KAFKA_TOPIC_ALREADY_EXISTS;
+    if (code == KAFKA_NONE) {
         creation->partitions = from->topics.items->num_partitions;
         creation->replicas = from->topics.items->replication_factor;
     }

@@ -126,7 +126,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     }
     if (!topic_name_valid(wire_str(spec->topic), NULL)) {
         text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
-    } else if (model_find_topic(m, spec->topic) != NULL) {
+    } else if (defaults->exists || model_find_topic(m, spec->topic) != NULL) {
         text_add(plan->notice, "Cannot create the topic: it already exists.");
     } else if (state_topic_find(spec->topic) != NULL) {
         text_add(plan->notice, "Cannot create the topic: the brokers create it on first use, with "
