@@ -6,7 +6,7 @@
 #   tests/run.sh -k NAME | -m MARKER    the Python tests with that name or marker; long ones run only with "-m long"
 #   tests/run.sh CTEST_ARG...           some C tests, such as "-R quorum" or "-L unit" (labels are folder names)
 #   tests/run.sh --lint [--format]      the usual checkers on new files, which --format formats; see tests/lint/new_files.py
-#   tests/run.sh --ci                   what every change must pass, in 20 minutes; see run_ci below; needs root and Debian 12
+#   tests/run.sh --ci                   what every change must pass, in 30 minutes; see run_ci below; needs root and Debian 12
 #   tests/run.sh --all                  everything but the long tests; see run_all below; needs root and Debian 12
 #   tests/run.sh --coverage             the quick suite, then line coverage; the report is build/coverage/report/index.html
 #
