@@ -69,6 +69,7 @@ class KilledUnderTraffic(unittest.TestCase):
         assert cluster.read("held") == held
         assert cluster.committed("idle", "held") == 7
         cluster.wait_backed_up("ledger")
+        cluster.wait_for_checkpoint()  # A new writer's first description is provisional, which a restore reports as an omission.
         cluster.run("backup restore ledger --as copy")
         assert cluster.read("copy") == cluster.read("ledger")
 

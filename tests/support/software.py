@@ -1,6 +1,7 @@
 """What a node runs. Assign another value to a stopped node's `software` to upgrade or migrate it."""
 import dataclasses
 import fcntl
+import glob
 import os
 import subprocess
 
@@ -88,6 +89,8 @@ def older_release(name=None, targets=('barnabasd',)):
     with open(source / 'lock', 'w') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(['tar', '-x'], input=subprocess.check_output(['git', 'archive', source.name], cwd=ROOT), cwd=source, check=True)
-        subprocess.run(['cmake', '--preset', 'release'], cwd=source, check=True)
+        # Release 0.11.0 requires libbacktrace, which comes with Debian's GCC, but not with conda-forge's.
+        gcc_folders = ';'.join(glob.glob('/usr/lib/gcc/*/*'))
+        subprocess.run(['cmake', '--preset', 'release', '-DCMAKE_PREFIX_PATH=' + gcc_folders], cwd=source, check=True)
         subprocess.run(['cmake', '--build', 'build/release', '--target', *targets], cwd=source, check=True)
     return Barnabas(str(source / 'build/release/broker/barnabasd'))
