@@ -78,6 +78,8 @@ public class KafkaClusterTestKit implements AutoCloseable {
                 for (String name : List.of("replication.factor", "min.isr", "num.partitions"))
                     node.settings.putIfAbsent("share.coordinator.state.topic." + name, "1");
             node.settings.putAll(description.propertyOverrides());
+            // RemoteTopicCrudTest gives its brokers this topic config. Kafka ignores it there, and Barnabas refuses to start.
+            node.settings.remove("retention.bytes");
             // The tests count on Kafka's one replica and minimum ISR of one, and stop brokers accordingly.
             if (node.isController())
                 for (String name : List.of("default.replication.factor", "min.insync.replicas"))
