@@ -45,7 +45,7 @@ class Tree:
     def add_library(self, name):
         if name not in self.libraries:
             self.libraries.add(name)
-            source = Path('/usr/lib', self.triplet, name)
+            source = sbom.find_packaged_library(Path('/usr/lib', self.triplet, name))
             package = find_package(source)
             if run('patchelf', '--print-rpath', source):
                 sys.exit('%s has its own search path, and would load libraries of the host: build on Debian 12' % source)

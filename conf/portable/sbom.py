@@ -28,13 +28,20 @@ def run(*command, **variables):
     return subprocess.check_output(command, text=True, env=dict(os.environ, LC_ALL='C', **variables)).strip()
 
 
-def find_package(path):
-    """Returns NAME or NAME:ARCHITECTURE. dpkg knows a file either in /usr/lib or in /lib, which is a link to it."""
+def find_owner(path):
+    """Returns NAME, NAME:ARCHITECTURE or None. dpkg knows a file either in /usr/lib or in /lib, which is a link to it."""
     names = str(path.resolve()), str(path.resolve()).removeprefix('/usr')
     output = subprocess.run(['dpkg-query', '--search', *names], capture_output=True, text=True).stdout
-    if not (owner := re.search(r'(?m)^(\S+): /', output)):
-        sys.exit('%s is in no Debian package, so its version and licence are unknown: install its package' % path)
-    return owner[1]
+    return (owner := re.search(r'(?m)^(\S+): /', output)) and owner[1]
+
+
+def find_package(path):
+    return find_owner(path) or sys.exit('%s is in no Debian package, so its version and licence are unknown: install its package' % path)
+
+
+def find_packaged_library(link):
+    """Returns Debian's file for a library's link. ldconfig points the link at any newer file beside it, such as another GCC's libstdc++."""
+    return next(filter(find_owner, (link, *sorted(link.parent.glob(link.name + '.*')))), link)
 
 
 def read_compiler_command(build):
