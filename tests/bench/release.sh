@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Measures the figures of README.md in one run, which needs root and an idle machine.
+# Measures the comparisons of tests/bench/README.md in one run, which needs root and an idle machine.
 #
 #   tests/bench/release.sh [PART...]    the parts are the first words in list_parts below (default: all)
 #
-# Each part's output goes to build/bench/release/PART.txt, and the commit and the hardware to machine.txt there.
-# The exit status is 1 if a part has failed or has missed a target. The other parts still run.
+# Each part's output goes to build/bench/release/PART.txt, after the commit and the hardware.
+# The exit status is 1 if a part has failed or has missed a target, and 2 if the run cannot begin. A failure stops no other part.
 set -eu
 cd "$(dirname "$0")/../.."
 . conf/debian_packages.sh
@@ -53,6 +53,10 @@ for part in "${parts[@]}"; do
         exit 2
     fi
 done
+if [ "$(id -u)" != 0 ]; then
+    echo 'tests/bench/release.sh: loop devices, modelled disks and network namespaces need root' >&2
+    exit 2
+fi
 
 use_python_environment tests/bench/requirements.txt
 # shellcheck disable=SC2086 # The variables are lists of words.
@@ -63,14 +67,14 @@ cmake --preset release -DBARNABAS_TESTS=ON >/dev/null
 cmake --build --preset release --target test_programs bench_{client,floor,load,delay_proxy,device_model,producer}
 
 mkdir -p "$OUTPUT"
-describe_machine >"$OUTPUT/machine.txt"
 failed=()
 for part in "${parts[@]}"; do
     read -r _ module arguments < <(list_parts | grep "^$part ")
     read -ra words <<<"$arguments"
     echo "After $((SECONDS / 60)) minutes: $part, in $OUTPUT/$part.txt"
     rm -rf "${OUTPUT:?}/$part" # The scale benchmark would add to its earlier samples.
-    python3 -B -m "tests.$module" "${words[@]}" >"$OUTPUT/$part.txt" 2>&1 || failed+=("$part")
+    describe_machine >"$OUTPUT/$part.txt"
+    python3 -B -m "tests.$module" "${words[@]}" >>"$OUTPUT/$part.txt" 2>&1 || failed+=("$part")
 done
 echo "Finished after $((SECONDS / 60)) minutes."
 [ ${#failed[@]} = 0 ] || echo "These parts have failed or have missed a target: ${failed[*]}"

@@ -37,7 +37,7 @@ case " $* " in
 *' -h '* | *' --help '*) exec python3 -B -m tests.bench.$package --help ;;
 *' --no-kafka '*) ;;
 *)
-    { command -v javac && command -v mvn; } >/dev/null || packages_need openjdk-17-jdk-headless maven
+    { command -v javac && command -v mvn; } >/dev/null || packages_need default-jdk-headless maven
     python3 -B -m tests.support.downloads kafka >/dev/null
     ;;
 esac

@@ -1,6 +1,6 @@
 """Takes unconfigured clients on three unconfigured nodes through faults and planned changes, and counts their records.
 
-Exits with 1 if a promise is broken.
+Exits with 1 if Barnabas breaks a promise. Kafka makes no such promises, so its losses are only counted.
 
     python3 -m tests.default_clients.run --steps isolate --clients sarama aiokafka
     python3 -m tests.default_clients.run --kafka
@@ -126,7 +126,7 @@ def run(options):
 def main():
     options = parse_options(sys.argv[1:])
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    if violations := run(options):
+    if (violations := run(options)) and not options.kafka:
         sys.exit('\n'.join([*violations, f'The logs are in {options.output}.']))
 
 
