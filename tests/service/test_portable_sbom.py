@@ -37,6 +37,12 @@ def check_identities(report):
     assert 'barnabas' in {item['name'] for item in report['artifacts']}
 
 
+def find_original(library):
+    """Returns the host's file with the same bytes. The link of that name may point at a newer file, such as another GCC's libstdc++."""
+    candidates = Path('/usr/lib').glob('%s-linux-gnu/**/%s*' % (os.uname().machine, library.name))
+    return next(path.resolve() for path in candidates if path.read_bytes() == library.read_bytes())
+
+
 @pytest.fixture(scope='module')
 def tree(tmp_path_factory):
     return unpack(tmp_path_factory.mktemp('tree'))
@@ -46,8 +52,7 @@ def tree(tmp_path_factory):
 def bundled(tree):
     """Asks the host's dpkg for the owner of each library in the tarball, so that the expected list does not come from the tarball."""
     libraries = [path for path in (tree / 'lib/barnabas').rglob('*.so*') if not path.is_symlink()]
-    originals = [next(Path('/usr/lib').glob('%s-linux-gnu/**/%s' % (os.uname().machine, path.name))).resolve() for path in libraries]
-    assert all(copy.read_bytes() == original.read_bytes() for copy, original in zip(libraries, originals))
+    originals = list(map(find_original, libraries))
     owners = re.findall(r'(?m)^(\S+): /', output('dpkg-query', '--search', *('*' + str(path).removeprefix('/usr') for path in originals)))
     rows = output('dpkg-query', '-W', '-f', r'${Package} ${Version} ${source:Package} ${source:Version}\n', *owners, *EMBEDDED, 'libc-bin', 'ncurses-base')
     packages = {name: tuple(rest) for name, *rest in map(str.split, rows.splitlines())}
