@@ -61,7 +61,7 @@ def summarize(folder, seconds):
             lines.append('The time for slow tests ended before all those of the changed modules had started. To run the rest:')
             lines.append("  tests/run.sh %s -m '(slow or interop) and not long'" % ' '.join(paths))
         if seconds > CI_BUDGET_SECONDS:
-            lines.append('The run took longer than its budget of %d s, which allows for an empty compiler cache.' % CI_BUDGET_SECONDS)
+            lines.append('The run took longer than its budget of %d s, which holds even with an empty compiler cache.' % CI_BUDGET_SECONDS)
     lines += ['Failed test: ' + test.name for test in tests if test.outcome == 'failed']
     lines += ['Failed step: ' + step.command for step in steps if step.failed]
     counts = collections.Counter(test.outcome for test in tests)

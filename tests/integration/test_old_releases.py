@@ -69,7 +69,8 @@ class KilledUnderTraffic(unittest.TestCase):
         assert cluster.read("held") == held
         assert cluster.committed("idle", "held") == 7
         cluster.wait_backed_up("ledger")
-        cluster.wait_for_checkpoint()  # A new writer's first description is provisional, which a restore reports as an omission.
+        # After a restart, the backup's first description of the cluster says that it may lack groups. A restore from it exits with 1.
+        cluster.wait_for_checkpoint()
         cluster.run("backup restore ledger --as copy")
         assert cluster.read("copy") == cluster.read("ledger")
 

@@ -59,7 +59,7 @@ struct admin_creation {
     /* What the first topic has got, or would get. They are not positive if that is unknown. */
     int32_t partitions;
     int32_t replicas;
-    bool exists; /* The controller already has it, which a broker may not know yet. */
+    bool exists; /* The first topic exists on the controller. A broker may not show it yet. */
 };
 
 /* These two can validate. The controller places the replicas. */

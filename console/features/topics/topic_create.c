@@ -81,8 +81,9 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     config_list_poll_scope(&((const struct resource_change *)spec->data)->configs, scope);
 }
 
-/* The controller validates the creation, and reports the counts that the topic would get. A
- * broker's num.partitions would not do, because a dedicated controller has a value of its own. */
+/* The controller validates the creation, and reports the counts that the topic would get, or that
+ * it exists. A broker's num.partitions would not do, because a dedicated controller has a value of
+ * its own. */
 static void query_defaults(struct action_query *q, const struct action_spec *spec,
                            UNUSED const struct model *m)
 {
