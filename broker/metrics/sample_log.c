@@ -73,22 +73,50 @@ static uint32_t find_stored(const struct sample_log *log, const struct sample_tr
 {
     uint32_t distance = (uint32_t)log->count - trail->stored;
     bool is_recent = now_ms - trail->last_ms <= log->window_ms;
-    return trail->has_stored && is_recent && distance <= log->max_capacity ? distance : 0;
+    return trail->has_stored && is_recent && distance <= log->kept_count ? distance : 0;
+}
+
+static void grow_ring(struct sample_log *log)
+{
+    uint32_t capacity = MIN(MAX(2 * log->capacity, (uint32_t)FIRST_CAPACITY), log->max_capacity);
+    struct stored_sample *ring = mem_alloc(capacity * sizeof *ring);
+    ASSERT(log->capacity > 0 || log->kept_count == 0);
+    for (uint32_t distance = log->kept_count; distance > 0; distance--) {
+        uint64_t number = log->count - distance;
+        ring[number % capacity] = log->ring[number % log->capacity];
+    }
+    mem_free(log->ring);
+    log->ring = ring;
+    log->capacity = capacity;
+}
+
+/* The ring is reviewed whenever half of it has been used. The next half overwrites only samples
+ * from before the last review, so the ring must grow only if that review is within the window.
+ * A further period keeps the newest sample from before the window. */
+static void review_capacity(struct sample_log *log, int64_t now_ms)
+{
+    uint64_t used_count = log->count - log->reviewed_count;
+    if (log->capacity == log->max_capacity || used_count < log->capacity / 2) {
+        return;
+    }
+    if (log->capacity == 0 || now_ms - log->reviewed_ms <= log->window_ms + MAX_PERIOD_MS) {
+        grow_ring(log);
+    }
+    log->reviewed_ms = now_ms;
+    log->reviewed_count = log->count;
 }
 
 static void store_sample(struct sample_log *log, struct sample_trail *trail, int64_t value,
                          int64_t at_ms, int64_t now_ms)
 {
-    if (log->count == log->capacity && log->capacity < log->max_capacity) {
-        log->capacity = MIN(MAX(2 * log->capacity, (uint32_t)FIRST_CAPACITY), log->max_capacity);
-        log->ring = mem_realloc(log->ring, log->capacity * sizeof *log->ring);
-    }
+    review_capacity(log, now_ms);
     uint64_t gap_ms = (uint64_t)MIN(at_ms - trail->last_ms, (1 << GAP_BITS) - 1);
     uint64_t link = find_stored(log, trail, now_ms);
-    log->ring[log->count % log->max_capacity] = (struct stored_sample){
+    log->ring[log->count % log->capacity] = (struct stored_sample){
         value, link << LINK_SHIFT | (uint64_t)trail->span_ms << GAP_BITS | gap_ms};
     *trail = (struct sample_trail){at_ms, (uint32_t)log->count, 0, TRAIL_CHANGED, true};
     log->count++;
+    log->kept_count = MIN(log->kept_count + 1, log->capacity);
     choose_period(log, now_ms);
 }
 
@@ -122,10 +150,10 @@ struct wire_bytes sample_log_encode(const struct sample_log *log, const struct s
     uint64_t link = find_stored(log, trail, query->now_ms);
     uint64_t distance = link;
     int count = 1;
-    for (; link != 0 && distance <= log->max_capacity && last_ms > from_ms &&
-           count < VALUE_SAMPLES_MAX;
+    for (;
+         link != 0 && distance <= log->kept_count && last_ms > from_ms && count < VALUE_SAMPLES_MAX;
          count++) {
-        const struct stored_sample *s = &log->ring[(log->count - distance) % log->max_capacity];
+        const struct stored_sample *s = &log->ring[(log->count - distance) % log->capacity];
         int64_t span_ms = (int64_t)(s->packed >> GAP_BITS & ((1U << SPAN_BITS) - 1));
         last_ms = samples[count - 1].first_ms - (int64_t)(s->packed & ((1U << GAP_BITS) - 1));
         samples[count] = (struct value_sample){last_ms - span_ms, last_ms, s->value};

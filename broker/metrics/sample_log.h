@@ -32,14 +32,18 @@ struct sample_log {
     struct stored_sample *ring;
     uint32_t capacity;
     uint32_t max_capacity;
-    uint64_t count; /* Of all samples ever stored. */
+    uint32_t kept_count; /* Of the samples in the ring. */
+    uint64_t count;      /* Of all samples ever stored. */
+    int64_t reviewed_ms; /* When the capacity was last reviewed, and `count` at that time. */
+    uint64_t reviewed_count;
     int64_t window_ms;
     int64_t period_ms;
     int64_t paced_ms; /* When the period was last chosen, and `count` at that time. */
     uint64_t paced_count;
 };
 
-/* The log allocates its ring as it fills, up to `max_bytes`. Times are monotonic. */
+/* The log enlarges its ring until that covers the window, up to `max_bytes`. Times are
+ * monotonic. */
 void sample_log_init(struct sample_log *log, size_t max_bytes, int64_t window_ms);
 void sample_log_free(struct sample_log *log);
 

@@ -91,6 +91,25 @@ static void test_load_makes_samples_coarser_and_then_shorter(UNUSED void **state
     sample_log_free(&log);
 }
 
+static void test_the_ring_grows_only_until_it_covers_the_window(UNUSED void **state)
+{
+    enum { WINDOW_S = WINDOW_MS / 1000, FEW = 10, MANY = 300 };
+    static struct sample_trail trails[MANY];
+    /* A burst can begin at any place in the ring. */
+    for (int64_t quiet_s = 3600; quiet_s < 3600 + 4 * WINDOW_S; quiet_s += WINDOW_S / 3) {
+        struct sample_log log;
+        memset(trails, 0, sizeof trails);
+        sample_log_init(&log, SAMPLE_LOG_MAX_BYTES, WINDOW_MS);
+        change_all(&log, trails, FEW, 1, quiet_s);
+        assert_in_range(log.capacity, 1, 4 * FEW * WINDOW_S / 2); /* A sample covers 2 s. */
+        for (int64_t s = quiet_s + 1; s <= quiet_s + WINDOW_S; s++) {
+            change_all(&log, trails, MANY, s, s);
+            assert_true(check_trail(&log, trails, 3, s) >= WINDOW_MS);
+        }
+        sample_log_free(&log);
+    }
+}
+
 static void test_malformed_samples_are_dropped(UNUSED void **state)
 {
     static const int64_t cases[][6] = {{10, 0, -1, 0, 0, 0},       {10, -1, 5, 0, 0, 0},
@@ -114,6 +133,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_changes_within_a_period_share_a_sample),
         cmocka_unit_test(test_load_makes_samples_coarser_and_then_shorter),
+        cmocka_unit_test(test_the_ring_grows_only_until_it_covers_the_window),
         cmocka_unit_test(test_malformed_samples_are_dropped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
